@@ -101,6 +101,9 @@ fn read_file(path: &Path, profile: Profile) -> Result<Origin> {
     if profile.timing.is_some() {
         return Err(usage_error("a configuration file defines its own timing; omit --timing"));
     }
+    for warning in file.warnings() {
+        eprintln!("{warning}");
+    }
     if wolfden_sim::world::live_copy::custom_witness(&cluster.state).is_some() {
         eprintln!(
             "note: the custom witness is simulated as a built-in one, because this command runs no \

@@ -214,7 +214,11 @@ pub(super) fn free_port() -> Result<u16> {
 /// The `--service` and `--before` commands of a case. They and their descendants are killed when
 /// this is dropped or this process dies.
 #[derive(Debug, Default)]
-pub(super) struct HelperCommands(Vec<Child>);
+pub(super) struct HelperCommands {
+    /// The `--service` command comes first.
+    children: Vec<Child>,
+    has_service: bool,
+}
 
 impl HelperCommands {
     /// Starts the `service` command, then runs the `before` command to completion.
@@ -230,6 +234,7 @@ impl HelperCommands {
         let mut commands = HelperCommands::default();
         if let Some(line) = service {
             commands.start(line, folders, wine)?;
+            commands.has_service = true;
         }
 
         if let Some(line) = before {
@@ -244,6 +249,10 @@ impl HelperCommands {
         }
 
         Ok(commands)
+    }
+
+    pub(super) fn has_service(&self) -> bool {
+        self.has_service
     }
 
     fn start(
@@ -265,14 +274,14 @@ impl HelperCommands {
         }
 
         let child = command.spawn().context("a command cannot be started")?;
-        self.0.push(child);
+        self.children.push(child);
         Ok(())
     }
 
     /// Waits for the most recently started command to exit successfully.
     fn wait_for_last(&mut self, line: &str, timeout: Duration) -> Result<()> {
         let started = Instant::now();
-        let Some(child) = self.0.last_mut() else { return Ok(()) };
+        let Some(child) = self.children.last_mut() else { return Ok(()) };
         loop {
             match child.try_wait() {
                 Ok(Some(status)) if status.success() => return Ok(()),
@@ -289,11 +298,10 @@ impl HelperCommands {
             }
         }
     }
-}
 
-impl Drop for HelperCommands {
-    fn drop(&mut self) {
-        for child in &mut self.0 {
+    /// Kills the commands and their descendants.
+    pub(super) fn kill(&mut self) {
+        for child in &mut self.children {
             // The pid of an exited child may have been reused. Its descendants are killed when the
             // pipe closes.
             let is_running = matches!(child.try_wait(), Ok(None));
@@ -307,6 +315,12 @@ impl Drop for HelperCommands {
             // Closes the pipe, too.
             let _ = child.wait();
         }
+    }
+}
+
+impl Drop for HelperCommands {
+    fn drop(&mut self) {
+        self.kill();
     }
 }
 
@@ -434,9 +448,9 @@ mod tests {
         let mut commands = HelperCommands::launch(Some("sleep 600 & wait"), None, &folders, None)
             .expect("it starts");
         // The pipe also closes when this process is killed.
-        drop(commands.0[0].stdin.take());
+        drop(commands.children[0].stdin.take());
         assert_eq!(
-            commands.0[0].wait().expect("a child of this process").signal(),
+            commands.children[0].wait().expect("a child of this process").signal(),
             Some(Signal::KILL.as_raw())
         );
         commands.start("sleep 600", &folders, None).expect("it starts");

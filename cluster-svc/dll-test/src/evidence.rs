@@ -29,6 +29,8 @@ pub(super) struct Injection {
 pub(super) struct Evidence {
     /// Each finding, with the fault that was being injected at the time.
     pub(super) findings: Vec<(Finding, Option<Injection>)>,
+    /// The errors of trials that the project accepts, and that have therefore not ended the case.
+    pub(super) accepted: Vec<Finding>,
     /// The fault that is being injected now.
     pub(super) injection: Option<Injection>,
     /// Describes the damage in progress, as a prefix for findings: "when the application hangs".

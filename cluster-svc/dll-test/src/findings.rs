@@ -4,6 +4,7 @@
 //! consequence describes what breaking it does to a real cluster.
 
 use serde_json::{Value, json};
+use wolfden_config::AcceptedFinding;
 use wolfden_verifier::protocol::Finding;
 use wolfden_verifier::rules::{Rule, Severity};
 use wolfden_verifier::symbols::{Location, Symbols};
@@ -26,6 +27,21 @@ pub(super) struct LocatedFinding {
     pub(super) case: String,
     /// The command line that reproduces the finding.
     repeat: String,
+    /// The library's last log lines, if the finding has ended its case.
+    pub(super) log_tail: Vec<String>,
+    /// The reason with which the project's file accepts the finding.
+    pub(super) accepted: Option<String>,
+}
+
+/// The entry that accepts a finding. `entries` must be those that apply to the finding's case.
+pub(super) fn acceptance<'a>(
+    entries: &'a [AcceptedFinding],
+    finding: &Finding,
+) -> Option<&'a AcceptedFinding> {
+    entries.iter().find(|entry| {
+        entry.rule == finding.rule.description().id
+            && entry.text.as_ref().is_none_or(|text| finding.text.contains(text))
+    })
 }
 
 impl LocatedFinding {
@@ -61,6 +77,8 @@ impl LocatedFinding {
             related,
             case: case.into(),
             repeat,
+            log_tail: Vec::new(),
+            accepted: None,
         }
     }
 
@@ -80,8 +98,14 @@ impl LocatedFinding {
         // have the same place.
         let must_compare_text = matches!(self.rule, Rule::Control | Rule::Property | Rule::Startup);
         (self.rule, self.severity) == (other.rule, other.severity)
+            && self.accepted == other.accepted
             && place(self) == place(other)
             && (!must_compare_text || self.text == other.text)
+    }
+
+    /// Whether the finding makes the run fail.
+    pub(super) fn is_error(&self) -> bool {
+        self.severity == Severity::Error && self.accepted.is_none()
     }
 
     pub(super) fn source(&self) -> Option<(&str, u32)> {
@@ -98,13 +122,12 @@ impl LocatedFinding {
     /// Formats the finding like a compiler diagnostic.
     pub(super) fn to_text(&self) -> String {
         let description = self.rule.description();
-        let place = self.stack.first().map_or_else(|| "(no place)".to_owned(), ToString::to_string);
-        let mut lines = vec![format!(
-            "{place}: {}: {} [{}]",
-            self.severity.as_str(),
-            self.text,
-            description.id
-        )];
+        let place = self.stack.first().map(|place| format!("{place}: ")).unwrap_or_default();
+        let label = if self.accepted.is_some() { "accepted" } else { self.severity.as_str() };
+        let mut lines = vec![format!("{place}{label}: {} [{}]", self.text, description.id)];
+        lines.extend(self.accepted.iter().map(|reason| format!("reason: {reason}")));
+        lines.push(format!("case: {}", self.case));
+        lines.extend(self.log_tail.iter().map(|line| format!("the library said: {line}")));
 
         let frame =
             |place: &Location| format!("{} at {place}", place.function.as_deref().unwrap_or("?"));
@@ -158,6 +181,7 @@ impl LocatedFinding {
             "Consequence": description.consequence,
             "Case": self.case,
             "Repeat": self.repeat,
+            "Accepted": self.accepted,
         })
     }
 }
@@ -177,6 +201,8 @@ mod tests {
             related: Vec::new(),
             case: String::new(),
             repeat: String::new(),
+            log_tail: Vec::new(),
+            accepted: None,
         };
         let first = warning("test 1: left 3 registry keys open at Close");
         assert!(first.is_same(&warning("test 2: left 111 registry keys open at Close")));

@@ -1,27 +1,28 @@
 //! The state of one case: the folder and registry that its monitors share, and what they have
 //! reported.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
-use anyhow::{Context, Result, anyhow, bail};
+use anyhow::{Context, Result, anyhow};
 use wolfden_api::call::{EntryPoint, Status, Timing, TypeSpec};
 use wolfden_api::codes::win32::ERROR_OBJECT_ALREADY_EXISTS;
 use wolfden_api::registry::Batch;
 use wolfden_api::{EntryPointKind, Millis};
-use wolfden_config::ClientCommand;
+use wolfden_config::{AcceptedFinding, ClientCommand};
 use wolfden_os::lab_clock::Instant;
-use wolfden_project::client::{self, ADDRESS_VARIABLE, Client, ClientError, Properties};
-use wolfden_verifier::protocol::{Point, SiteId, Stack, TEST_DIR_VARIABLE};
+use wolfden_project::client::Client;
+use wolfden_verifier::protocol::{Point, SiteId};
 use wolfden_verifier::rules::Rule;
 
-use super::author_inputs::{DISK_VARIABLE, Ports, Property};
+use super::author_inputs::{HelperCommands, Ports, Property};
+use super::case_client::{CaseClient, FIRST_RESOURCE};
 use super::evidence::{Injection, SharedEvidence};
-use super::folders::{Folders, provider_disk};
+use super::folders::Folders;
 use super::instrumentation::{NOTICE_TIMEOUT, POLL_PAUSE};
 use super::monitor_harness::{Harness, test_timing};
 use super::monitor_process::Hosting;
-use super::property_cases::describe;
-use super::registry::{Registry, provider_address};
+use super::registry::Registry;
 
 /// The time after which [`CaseFixture::inject`] skips its remaining points. This bounds the test of
 /// a type that is slow to start.
@@ -34,8 +35,10 @@ pub(super) struct CaseFixture {
     pub(super) library: TypeSpec,
     pub(super) properties: Vec<Property>,
     pub(super) client: Option<ClientCommand>,
-    /// A `--service` runs beside the resources.
-    pub(super) has_service: bool,
+    pub(super) case_client: CaseClient,
+    pub(super) helper_commands: HelperCommands,
+    /// The findings that the project's file accepts in this case.
+    pub(super) accepted: Vec<AcceptedFinding>,
     pub(super) evidence: SharedEvidence,
     /// Chooses among the library's calls where there are too many.
     pub(super) seed: u64,
@@ -43,6 +46,9 @@ pub(super) struct CaseFixture {
     pub(super) site: Option<SiteId>,
     /// Cases skip their remaining trials when their time is up.
     pub(super) has_time_budget: bool,
+    /// The guessed settings with which the service did not work, in this or an earlier case. Finding
+    /// that out takes seconds, so they are not tried again.
+    pub(super) wrong_guesses: BTreeSet<String>,
     pub(super) next_id: u128,
     /// Set if the first Online failed because it needs something that only the user can provide.
     pub(super) question: Option<String>,
@@ -74,6 +80,7 @@ impl CaseFixture {
             self.evidence.clone(),
         )?;
         harness.library.clone_from(&self.library.dll_name);
+        harness.case_client = self.case_client.clone();
         Ok(harness)
     }
 
@@ -139,38 +146,6 @@ impl CaseFixture {
     pub(super) fn close(&mut self, mut harness: Harness, id: u128) -> Result<()> {
         harness.close(id)?;
         harness.shut_down()
-    }
-
-    /// Connects the author's client, if there is one, to a resource that has just come online.
-    pub(super) fn connect_client(&self, harness: &mut Harness, id: u128) -> Result<Option<Client>> {
-        let Some(command) = &self.client else { return Ok(None) };
-        let properties = self.client_properties(harness, id)?;
-        match patiently(|| Client::connect(command, &properties)) {
-            Ok(client) if client.is_probe() => {
-                self.evidence
-                    .note_not_checked("whether data is lost, because the client is a probe");
-                Ok(Some(client))
-            }
-            Ok(client) => Ok(Some(client)),
-            Err(error @ ClientError::NotStored(_)) => {
-                harness.report(Rule::DataLoss, error.to_string(), Stack::default());
-                bail!("the service does not keep its data")
-            }
-            Err(error) => {
-                Err(error).context("Online succeeds, but the service or its client does not work")
-            }
-        }
-    }
-
-    /// What a client needs to know: the resource's properties, its address and the test's folders.
-    pub(super) fn client_properties(&self, harness: &mut Harness, id: u128) -> Result<Properties> {
-        let mut properties =
-            client::properties_of(&describe(harness, id)?, self.registry.parameters(id));
-        let disk = self.folders.disk(&provider_disk(id))?;
-        properties.insert(ADDRESS_VARIABLE.into(), provider_address(id).to_string().into());
-        properties.insert(DISK_VARIABLE.into(), disk.to_string_lossy().into());
-        properties.insert(TEST_DIR_VARIABLE.into(), self.folders.common().to_string_lossy().into());
-        Ok(properties)
     }
 
     /// Whether two resources have different settings, so that they can be online side by side.
@@ -283,8 +258,13 @@ pub(super) fn describe_status(status: &Status) -> String {
 
 /// Calls that must succeed.
 impl Harness {
+    /// The first call for a case's first resource also makes the client's first write.
     pub(super) fn online(&mut self, id: u128) -> Result<()> {
-        expect_status("Online", self.call_and_wait(id, EntryPoint::Online)?, &Status::Online)
+        expect_status("Online", self.call_and_wait(id, EntryPoint::Online)?, &Status::Online)?;
+        if id == FIRST_RESOURCE {
+            self.case_client.clone().connect(self)?;
+        }
+        Ok(())
     }
 
     pub(super) fn offline(&mut self, id: u128) -> Result<()> {

@@ -148,15 +148,19 @@ impl Folders {
     /// The folders in which an application on the first node may keep files. Nothing outside them
     /// is ever damaged.
     pub(super) fn application_folders(&self) -> Vec<PathBuf> {
-        let devices: Vec<PathBuf> = self.role().devices.values().cloned().collect();
         let own = [self.common(), self.node(1).temp_dir(), self.own_folders(1).work_dir()];
-        own.into_iter().chain(devices).collect()
+        own.into_iter().chain(self.devices()).collect()
+    }
+
+    /// The folders that hold the contents of the disks.
+    pub(super) fn devices(&self) -> Vec<PathBuf> {
+        self.role().devices.values().cloned().collect()
     }
 
     /// The folders whose contents survive the loss of a node.
-    pub(super) fn persistent(&self) -> Sandbox {
+    fn persistent(&self) -> Sandbox {
         let mut folders = vec![self.common()];
-        folders.extend(self.role().devices.values().cloned());
+        folders.extend(self.devices());
         Sandbox::new(&folders)
     }
 

@@ -10,6 +10,7 @@
 mod application;
 mod arbitration;
 mod author_inputs;
+mod case_client;
 mod clock;
 mod control_cases;
 mod error_path_cases;
@@ -36,6 +37,7 @@ mod schedule_cases;
 mod subject;
 mod test_cluster;
 
+use std::io::IsTerminal;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
@@ -58,6 +60,9 @@ const EXIT_CONFORMS: u8 = 0;
 const EXIT_VIOLATES: u8 = 1;
 /// Exit code: the library cannot be tested, or with `--strict` not completely.
 const EXIT_UNTESTABLE: u8 = 2;
+
+/// Moves a terminal's cursor to the start of its line, and erases the line.
+const CLEAR_LINE: &str = "\r\x1b[K";
 
 /// Prints text for the user.
 pub type Printer<'a> = &'a mut dyn FnMut(&str) -> Result<()>;
@@ -126,8 +131,8 @@ fn all_cases() -> impl Iterator<Item = (&'static Suite, &'static Case)> {
     SUITES.iter().flat_map(|suite| suite.cases.iter().map(move |case| (suite, case)))
 }
 
-/// Runs the cases and returns the exit code. With `is_json`, progress goes to `progress` so that
-/// `out` has only JSON.
+/// Runs the cases and returns the exit code. The report goes to `out` at the end. `progress`, which
+/// must be standard error, shows the current case if it is a terminal.
 ///
 /// # Errors
 /// When an argument is invalid or a file cannot be written.
@@ -159,34 +164,34 @@ pub fn run(
         }
     };
 
+    let shows_progress = std::io::stderr().is_terminal();
     let mut cases = Vec::new();
     for (index, (suite, case)) in selected.iter().enumerate() {
-        if is_json {
-            progress(&format!("{} of {}: {}\n", index + 1, selected.len(), case.name))?;
-        } else {
-            out(&format!("{:<28} ", case.name))?;
+        if shows_progress {
+            progress(&format!("{CLEAR_LINE}{} of {}: {}", index + 1, selected.len(), case.name))?;
         }
         cases.push(runner.run(suite, case));
-        if !is_json && let Some(last) = cases.last() {
-            out(&format!("{}\n", report::format_verdict(last)))?;
-        }
     }
-
-    for case in runner.cases_across_all() {
-        if !is_json {
-            out(&format!("{:<28} {}\n", case.name, report::format_verdict(&case)))?;
-        }
-        cases.push(case);
+    if shows_progress {
+        progress(CLEAR_LINE)?;
     }
+    cases.extend(runner.cases_across_all());
 
-    let Conclusion { findings, not_checked, question, is_testable, has_left_out_cases } =
-        runner.finish();
+    let Conclusion {
+        findings,
+        not_checked,
+        file_warnings,
+        question,
+        is_testable,
+        has_left_out_cases,
+    } = runner.finish();
     let report = Report {
         file: dll_name.to_owned(),
         resource_type: subject.library.name.clone(),
         cases,
         findings,
         not_checked,
+        file_warnings,
         question,
     };
     let text = if is_json {
@@ -200,13 +205,7 @@ pub fn run(
         } else {
             None
         };
-        format!(
-            "\n{}{}{}{}\n",
-            report.findings_text(),
-            report.not_checked_text(),
-            hint.unwrap_or_default(),
-            report.summary()
-        )
+        format!("{}{}{}\n", report.to_text(), hint.unwrap_or_default(), report.summary())
     };
     out(&text)?;
 

@@ -142,10 +142,16 @@ fn online_and_offline(fixture: &mut CaseFixture) -> CaseResult {
     if !harness.is_alive(id)? {
         return explain_failed_check(&mut harness, id);
     }
-    fixture.connect_client(&mut harness, id)?;
+    fixture.case_client.connect(&mut harness)?;
 
     harness.offline(id)?;
+    let has_service = fixture.helper_commands.has_service();
+    let served = fixture.case_client.get().filter(|client| !has_service && client.can_write());
+    let place = harness.result_of(EntryPointKind::Offline)?;
     fixture.close(harness, id)?;
+    if let Some(Err(error)) = served.map(|client| client.expect_outside_server()) {
+        fixture.evidence.report(Finding::error(Rule::StillRunning, error.to_string(), place));
+    }
     Ok("came online and went offline".into())
 }
 
@@ -422,7 +428,7 @@ fn failover(fixture: &mut CaseFixture) -> CaseResult {
     fixture.open(&mut other_node, id)?;
 
     owner.online(id)?;
-    let client = fixture.connect_client(&mut owner, id)?;
+    let client = fixture.case_client.get();
     owner.offline(id)?;
     other_node.online(id).context("on the other node")?;
     other_node.expect_data(client.as_ref(), "after a move to another node")?;
@@ -439,7 +445,7 @@ fn failover(fixture: &mut CaseFixture) -> CaseResult {
 fn failover_after_crash(fixture: &mut CaseFixture) -> CaseResult {
     let (mut owner, id) = fixture.open_new_resource()?;
     owner.online(id)?;
-    let client = fixture.connect_client(&mut owner, id)?;
+    let client = fixture.case_client.get();
     owner.kill();
     let mut other_node = fixture.start_monitor_on(2)?;
     fixture.open(&mut other_node, id)?;
@@ -495,7 +501,6 @@ fn start_and_stop(fixture: &mut CaseFixture, id: u128) -> Result<()> {
     let mut harness = fixture.open_on(1, id)?;
     harness.online(id)?;
     harness.expect_alive(id, "right after Online")?;
-    fixture.connect_client(&mut harness, id)?;
     harness.offline(id)?;
     fixture.close(harness, id)
 }

@@ -20,7 +20,7 @@ use resmon::protocol::{
     ToMonitor,
 };
 use wolfden_api::call::{Cause, EntryPoint, OpenSpec, Status, Timing, TypeSpec};
-use wolfden_api::{Level, Millis, Refusal};
+use wolfden_api::{Level, Millis, Refusal, names};
 use wolfden_client::discovery::{ENDPOINT_VARIABLE, NO_CLUSTER};
 use wolfden_os::lab_clock::Instant;
 use wolfden_verifier::protocol::{
@@ -28,10 +28,11 @@ use wolfden_verifier::protocol::{
 };
 use wolfden_verifier::rules::Rule;
 
+use super::case_client::CaseClient;
 use super::evidence::SharedEvidence;
 use super::folders::{Folders, node_name};
 use super::instrumentation::Instrumentation;
-use super::monitor_process::{Hosting, MonitorProcess};
+use super::monitor_process::{Hosting, MonitorProcess, Output};
 use super::registry::Registry;
 use super::sanitizers;
 
@@ -41,8 +42,9 @@ pub(super) const RESPONSE_TIMEOUT: Duration = Duration::from_secs(20);
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(8);
 /// Time limit for a call that keeps reporting progress.
 const PENDING_LIMIT: Duration = Duration::from_secs(120);
-/// A library that prints more than this in one case floods the node's log.
+/// A library that prints more than this in one case or trial floods the node's log.
 const FLOOD_BYTES: usize = 16 << 20;
+const MAX_QUOTED_CHARS: usize = 200;
 /// The shortest and the longest pause between two checks of a condition.
 const FIRST_PAUSE: Duration = Duration::from_micros(500);
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
@@ -64,8 +66,9 @@ pub struct Harness {
     pub(super) instrumentation: Option<Instrumentation>,
     /// The file of the library under test.
     pub(super) library: String,
-    registry: Registry,
-    folders: Folders,
+    pub(super) case_client: CaseClient,
+    pub(super) registry: Registry,
+    pub(super) folders: Folders,
     node: u32,
     monitor: MonitorConnection,
     inbox: Receiver<FromMonitor>,
@@ -156,8 +159,8 @@ impl Harness {
             (wolfden_client::token::TOKEN_VARIABLE, String::new()),
             (clusres::environment::SHARED_DIR_VARIABLE, shared_dir.display().to_string()),
             (clusres::environment::RUN_DIR_VARIABLE, run_dir.display().to_string()),
-            (clusres::environment::NODE_VARIABLE, node.clone()),
         ];
+        environment.extend(names::node_variables(&node).map(|(name, value)| (name, value.into())));
         environment.extend(
             paths.temp_variables().map(|(name, folder)| (name, folder.display().to_string())),
         );
@@ -183,6 +186,7 @@ impl Harness {
             process,
             instrumentation,
             library: String::new(),
+            case_client: CaseClient::default(),
             registry,
             folders: folders.clone(),
             node: node_id,
@@ -614,6 +618,27 @@ impl Harness {
         }
     }
 
+    /// Reports if too much has been printed since the last call, so that the finding names the trial
+    /// that has caused it.
+    pub(super) fn check_for_flood(&mut self) {
+        let output = self.process.take_byte_count();
+        self.report_flood(&output);
+    }
+
+    fn report_flood(&self, output: &Output) {
+        if output.total_bytes <= FLOOD_BYTES {
+            return;
+        }
+        // The very last line may be incomplete.
+        let text = output.text();
+        let line = text.lines().nth_back(1).unwrap_or(&text).trim();
+        let text = format!(
+            "the library or its programs print more than {} MB, such as: {line:.MAX_QUOTED_CHARS$}",
+            FLOOD_BYTES >> 20
+        );
+        self.report(Rule::Log, text, Stack::default());
+    }
+
     fn hang_error(&mut self, text: String) -> anyhow::Error {
         self.evidence.lock().has_hung = true;
         self.report_stuck(Rule::Hang, &text);
@@ -730,14 +755,7 @@ impl Drop for Harness {
         for finding in sanitizers::findings(&text, &self.library) {
             self.evidence.report(finding);
         }
-        if output.total_bytes > FLOOD_BYTES {
-            let megabytes = output.total_bytes >> 20;
-            self.report(
-                Rule::Log,
-                format!("the library or its programs have printed {megabytes} MB in one case"),
-                Stack::default(),
-            );
-        }
+        self.report_flood(&output);
         if self.process.status().is_some_and(|status| !status.success()) {
             let last_lines: Vec<_> = text.lines().rev().take(2).collect();
             for line in last_lines.into_iter().rev() {

@@ -161,6 +161,12 @@ impl MonitorProcess {
             .map(str::to_owned)
     }
 
+    /// The output so far. Its bytes are counted from zero again.
+    pub(super) fn take_byte_count(&self) -> Output {
+        let mut output = self.output.lock().unwrap_or_else(PoisonError::into_inner);
+        Output { tail: output.tail.clone(), total_bytes: std::mem::take(&mut output.total_bytes) }
+    }
+
     /// Kills the monitor alone, as its crash would.
     pub(super) fn kill_monitor(&mut self) {
         self.signal_monitor(Signal::KILL);

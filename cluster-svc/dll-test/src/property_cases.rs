@@ -488,6 +488,8 @@ fn observe_online(harness: &mut Harness, id: u128, value: &Value) -> Result<Obse
 /// Checks that Online uses a value that was set on another node, and that a change while online
 /// returns a code that matches its effect. Also detects numbers that are truncated to 16 bits.
 fn take_effect(fixture: &mut CaseFixture) -> CaseResult {
+    // A guessed value may well tell the server to discard its data.
+    fixture.case_client.abandon();
     let (mut harness, id) = fixture.open_quiet_resource()?;
     let footprint = Footprint::learn(&mut harness, id)?;
     let stored = fixture.registry.parameters(id);
@@ -518,7 +520,7 @@ fn take_effect(fixture: &mut CaseFixture) -> CaseResult {
     }
 
     let mut other_node = fixture.open_on(2, id)?;
-    let mut seen = 0;
+    let mut unseen: Vec<&str> = properties.iter().map(|property| property.name.as_str()).collect();
     for property in &properties {
         harness.arm(Fault::Outside)?;
         let mut values = other_values(fixture, property).into_iter();
@@ -552,7 +554,7 @@ fn take_effect(fixture: &mut CaseFixture) -> CaseResult {
         restore(fixture, &mut harness, id, &stored)?;
 
         if is_value_used {
-            seen += 1;
+            unseen.retain(|name| *name != property.name);
         }
         change_while_online(
             fixture,
@@ -588,6 +590,13 @@ fn take_effect(fixture: &mut CaseFixture) -> CaseResult {
 
     fixture.close(other_node, id)?;
     fixture.close(harness, id)?;
+    if !unseen.is_empty() {
+        fixture.evidence.note_not_checked(format!(
+            "the effect of {}, because a new value appeared in no path, port or command line",
+            unseen.join(", ")
+        ));
+    }
+    let seen = properties.len() - unseen.len();
     Ok(format!("{seen} of {} properties were seen in use", properties.len()))
 }
 
@@ -659,6 +668,7 @@ fn is_seen_elsewhere(
 /// Tries extreme numbers, and text that is empty, long, non-ASCII or full of format specifiers. The
 /// library may refuse a value, but must not truncate text that it accepts, crash or hang.
 fn unusual_values(fixture: &mut CaseFixture) -> CaseResult {
+    fixture.case_client.abandon();
     let (mut harness, id) = fixture.open_quiet_resource()?;
     let stored = fixture.registry.parameters(id);
     let mut count = 0;

@@ -40,22 +40,18 @@ pub(super) struct Report {
     pub(super) findings: Vec<LocatedFinding>,
     /// What could not be checked with the given options.
     pub(super) not_checked: Vec<String>,
+    /// Likely mistakes in the project's file, one line each.
+    pub(super) file_warnings: Vec<String>,
     /// What the user must supply before the type can be tested.
     pub(super) question: Option<String>,
 }
 
 /// A case's line in the text report, without its name.
-pub(super) fn format_verdict(case: &CaseReport) -> String {
+fn format_verdict(case: &CaseReport) -> String {
     match &case.verdict {
         Verdict::Passed(summary) => format!("ok      {summary}"),
-        Verdict::Failed(problem) => {
-            let continuation = format!("\n{:<28} {:<7} ", "", "");
-            format!(
-                "FAILED  {}{continuation}rule: {}",
-                problem.replace('\n', &continuation),
-                case.rule
-            )
-        }
+        // The findings have the details.
+        Verdict::Failed(_) => format!("FAILED  {}", case.rule),
         Verdict::Incomplete(gaps) => format!("PARTIAL {gaps}"),
         Verdict::NotRun(reason) => format!("-       {reason}"),
     }
@@ -83,13 +79,24 @@ impl Report {
         ]
     }
 
-    /// Each finding in full, errors first, with an empty line after each.
-    pub(super) fn findings_text(&self) -> String {
-        self.findings.iter().map(|finding| finding.to_text() + "\n").collect()
-    }
+    /// The text report, without its summary. The findings come first. After a finding, the cases that
+    /// have passed are left out, so that they do not push it off the screen.
+    pub(super) fn to_text(&self) -> String {
+        let mut text: String =
+            self.file_warnings.iter().map(|line| format!("{line}\n\n")).collect();
+        text.extend(self.findings.iter().map(|finding| finding.to_text() + "\n"));
 
-    pub(super) fn not_checked_text(&self) -> String {
-        self.not_checked.iter().map(|text| format!("Not checked: {text}.\n")).collect()
+        let lists_passes = text.is_empty();
+        for case in &self.cases {
+            if lists_passes || !matches!(case.verdict, Verdict::Passed(_)) {
+                text += &format!("{:<28} {}\n", case.name, format_verdict(case));
+            }
+        }
+        if !text.ends_with("\n\n") {
+            text.push('\n');
+        }
+        text.extend(self.not_checked.iter().map(|what| format!("Not checked: {what}.\n")));
+        text
     }
 
     /// The summary line of the text report.
@@ -102,12 +109,20 @@ impl Report {
         }
 
         let [passed, failed, skipped, incomplete] = self.counts();
-        let mut verdict = match (failed, self.findings.len()) {
-            (0, 0) => "no problems found".to_owned(),
-            (0, 1) => "no errors, 1 warning".to_owned(),
-            (0, warnings) => format!("no errors, {warnings} warnings"),
-            _ => "breaks rules of the Resource API".to_owned(),
+        let errors = self.findings.iter().filter(|finding| finding.is_error()).count();
+        let accepted = self.findings.iter().filter(|finding| finding.accepted.is_some()).count();
+        let warnings = self.findings.len() - errors - accepted + self.file_warnings.len();
+
+        let count = |number: usize, noun: &str| match number {
+            0 => format!("no {noun}s"),
+            1 => format!("1 {noun}"),
+            _ => format!("{number} {noun}s"),
         };
+        let mut parts = vec![count(errors, "error")];
+        parts.extend((warnings > 0).then(|| count(warnings, "warning")));
+        parts.extend((accepted > 0).then(|| count(accepted, "accepted finding")));
+        let is_clean = errors + warnings + accepted + failed == 0;
+        let mut verdict = if is_clean { "no problems found".to_owned() } else { parts.join(", ") };
         let mut counts = format!("{passed} passed, {failed} failed, {skipped} not run");
         if incomplete > 0 {
             verdict += " in an incomplete run";
@@ -140,6 +155,7 @@ impl Report {
             "NotRun": skipped,
             "Incomplete": incomplete,
             "NotChecked": self.not_checked,
+            "FileWarnings": self.file_warnings,
             "Cases": cases,
             "Findings": self.findings.iter().map(LocatedFinding::to_json).collect::<Vec<_>>(),
             "Question": self.question,
@@ -231,6 +247,10 @@ fn xml_safe(text: &str) -> String {
 
 #[cfg(test)]
 mod tests {
+    use wolfden_verifier::protocol::{Finding, Stack};
+    use wolfden_verifier::rules::Rule;
+    use wolfden_verifier::symbols::Symbols;
+
     use super::*;
 
     fn sample_report() -> Report {
@@ -250,22 +270,35 @@ mod tests {
             cases,
             findings: Vec::new(),
             not_checked: Vec::new(),
+            file_warnings: Vec::new(),
             question: None,
         }
     }
 
     #[test]
     fn report_renders_as_text_json_and_junit() {
-        let report = sample_report();
-        assert_eq!(
-            report.summary(),
-            "A of /x/a.so: breaks rules of the Resource API (1 passed, 1 failed, 1 not run)"
-        );
+        let mut report = sample_report();
+        let finding = Finding::error(Rule::DataLoss, "a write is missing", Stack::default());
+        let mut symbols = Symbols::for_type("A");
+        report.findings.push(LocatedFinding::new(
+            &mut symbols,
+            finding,
+            None,
+            "two",
+            "again".into(),
+        ));
+        assert_eq!(report.summary(), "A of /x/a.so: 1 error (1 passed, 1 failed, 1 not run)");
+        let text = report.to_text();
+        assert!(text.starts_with("error: a write is missing [data-loss]\n    case: two"), "{text}");
+        assert!(text.contains("FAILED") && !text.contains("seen"), "{text}");
+
         let json: serde_json::Value = serde_json::from_str(&report.to_json()).expect("JSON");
         assert_eq!((&json["Failed"], &json["Cases"][1]["Verdict"]), (&1.into(), &"failed".into()));
         let xml = report.to_junit().expect("in memory");
         assert!(
-            xml.contains("<failure message=\"a rule &lt;01.3&gt;\">Online &amp;   more</failure>"),
+            xml.contains(
+                "<failure message=\"a rule &lt;01.3&gt;\">Online &amp;   more\n\nerror: a"
+            ),
             "{xml}"
         );
         assert!(xml.contains("tests=\"3\" failures=\"1\" skipped=\"1\""), "{xml}");

@@ -6,19 +6,22 @@ use std::sync::Arc;
 
 use anyhow::{Context, Result};
 use wolfden_api::EntryPointKind;
+use wolfden_config::AcceptedFinding;
 use wolfden_node::wine::host_selection::is_windows_dll;
 use wolfden_node::wine::standalone_session::StandaloneSession;
 use wolfden_os::private_files;
 use wolfden_os::scratch_dir::ScratchDir;
 use wolfden_project::cluster_file::write_lab_files;
+use wolfden_project::shared_computer;
 use wolfden_verifier::protocol::{Activity, Finding, SiteId, Stack};
 use wolfden_verifier::rules::{Rule, Severity};
 use wolfden_verifier::symbols::Symbols;
 
 use super::author_inputs::HelperCommands;
+use super::case_client::{CaseClient, FIRST_RESOURCE};
 use super::clock::TestClock;
 use super::evidence::{Evidence, SharedEvidence};
-use super::findings::LocatedFinding;
+use super::findings::{LocatedFinding, acceptance};
 use super::fixture::CaseFixture;
 use super::folders::{Folders, PreparedFolders};
 use super::instrumentation::{imports_open_cluster, is_go, stack_of};
@@ -33,9 +36,6 @@ use crate::error_text;
 
 /// After this many cases have hit a time limit, the remaining cases are not run.
 const MAX_HANGS: u32 = 3;
-/// If the first Online leaves this much data, later cases begin with a copy. A smaller disk is
-/// quick to initialize, and starting from an empty one tests more of the library.
-const MIN_PREPARED_BYTES: u64 = 1 << 20;
 const SLOW_CASE: &str = "300 ms";
 const FORBIDDEN_CASE: &str = "forbidden calls";
 const WARNINGS_CASE: &str = "nothing to complain about";
@@ -58,13 +58,18 @@ pub(super) struct Runner<'a> {
     hosting: Hosting,
     /// For a library that imports OpenCluster.
     cluster: Option<Arc<TestCluster>>,
-    /// What `--before` and the first Online have written.
+    /// What `--before` has written.
     prepared: Option<PreparedFolders>,
     symbols: Symbols,
     findings: Vec<LocatedFinding>,
     not_checked: BTreeSet<String>,
+    /// The entries of the project's file that have accepted a finding.
+    used_acceptances: Vec<AcceptedFinding>,
     /// The findings that depend on time and have been confirmed: rule and entry point.
     confirmed: BTreeSet<(Rule, String)>,
+    /// See [`CaseFixture::wrong_guesses`].
+    wrong_guesses: BTreeSet<String>,
+    has_found_host_name: bool,
     can_open: bool,
     /// The verifier has seen an error itself, so a type that cannot be opened is not merely
     /// untestable.
@@ -93,6 +98,8 @@ pub(super) struct Conclusion {
     /// Errors come first.
     pub(super) findings: Vec<LocatedFinding>,
     pub(super) not_checked: Vec<String>,
+    /// Likely mistakes in the project's file.
+    pub(super) file_warnings: Vec<String>,
     /// What the user must supply before the type can be tested.
     pub(super) question: Option<String>,
     pub(super) is_testable: bool,
@@ -143,7 +150,10 @@ impl<'a> Runner<'a> {
             symbols: Symbols::for_type(&subject.library.name),
             findings: Vec::new(),
             not_checked: BTreeSet::new(),
+            used_acceptances: Vec::new(),
             confirmed: BTreeSet::new(),
+            wrong_guesses: BTreeSet::new(),
+            has_found_host_name: false,
             can_open: true,
             has_proof: false,
             can_go_online: true,
@@ -230,12 +240,21 @@ impl<'a> Runner<'a> {
         }
 
         let mut case_errors: Vec<LocatedFinding> = Vec::new();
-        for (finding, injection) in evidence.findings {
-            let is_case_error = fails_this_case(&finding);
+        let accepted_in_trials = evidence.accepted.into_iter().map(|finding| (finding, None));
+        for (finding, injection) in evidence.findings.into_iter().chain(accepted_in_trials) {
             let name = case_across_all(finding.rule).unwrap_or(case.name);
+            let accepted = acceptance(&self.subject.accepted_in(name), &finding).cloned();
+            let is_case_error = fails_this_case(&finding) && accepted.is_none();
             let repeat =
                 self.command_line(case, injection.as_ref().map(|injection| injection.site));
-            let finding = LocatedFinding::new(&mut self.symbols, finding, injection, name, repeat);
+
+            let mut finding =
+                LocatedFinding::new(&mut self.symbols, finding, injection, name, repeat);
+            finding.accepted = accepted.as_ref().map(|entry| entry.reason.clone());
+            self.used_acceptances.extend(accepted);
+            if is_case_error && result.is_err() && case_errors.is_empty() {
+                finding.log_tail = evidence.log_tail.iter().cloned().collect();
+            }
 
             if is_case_error && !case_errors.iter().any(|known| known.is_same(&finding)) {
                 problems.push(finding.summary());
@@ -247,6 +266,9 @@ impl<'a> Runner<'a> {
         }
 
         match result {
+            Err(_) if case_errors.is_empty() => {
+                Verdict::Incomplete("it has stopped at an accepted finding".into())
+            }
             Ok(_) if !problems.is_empty() => Verdict::Failed(problems.join("\n")),
             Ok(reason) if is_skipped => Verdict::NotRun(reason),
             Ok(summary) if !evidence.gaps.is_empty() => Verdict::Incomplete(format!(
@@ -287,15 +309,11 @@ impl<'a> Runner<'a> {
 
     fn run_once(&mut self, case: &Case) -> Outcome {
         let evidence = SharedEvidence::default();
-        let (result, question) = match self.prepare(&evidence) {
-            Ok((mut fixture, _commands)) => {
-                let result = (case.run)(&mut fixture);
-                let has_initialized_disk = case.name == lifecycle_cases::BASIC
-                    && result.is_ok()
-                    && fixture.folders.persistent().total_bytes() >= MIN_PREPARED_BYTES;
-                if has_initialized_disk {
-                    self.keep_for_later_cases(&fixture.folders);
-                }
+        let (result, question) = match self.prepare(case, &evidence) {
+            Ok(mut fixture) => {
+                let result = run_and_check_data(case, &mut fixture);
+                self.check_file_names(&fixture);
+                self.wrong_guesses = fixture.wrong_guesses;
                 (result, fixture.question)
             }
             Err(error) => (Err(error), None),
@@ -304,14 +322,17 @@ impl<'a> Runner<'a> {
         Outcome { result, evidence, question }
     }
 
-    fn keep_for_later_cases(&mut self, folders: &Folders) {
-        // A `--service` starts anew in each case, and its old files would mislead `--before`.
-        if self.options.service.is_none() {
-            self.prepared = folders.save();
+    /// Warns, once in a run, of data that a case has stored under the computer's host name.
+    fn check_file_names(&mut self, fixture: &CaseFixture) {
+        if !self.has_found_host_name
+            && let Some(text) = shared_computer::data_named_after_host(fixture.folders.devices())
+        {
+            self.has_found_host_name = true;
+            fixture.evidence.report(Finding::warning(Rule::DataLoss, text, Stack::default()));
         }
     }
 
-    fn prepare(&mut self, evidence: &SharedEvidence) -> Result<(CaseFixture, HelperCommands)> {
+    fn prepare(&mut self, case: &Case, evidence: &SharedEvidence) -> Result<CaseFixture> {
         let mut prepared = self.prepare_folders_and_commands();
         // Cases share a Wine prefix, because a new one takes seconds. But an installer may refuse
         // to run twice.
@@ -319,9 +340,9 @@ impl<'a> Runner<'a> {
             self.hosting.wine = Some(start_wine(&self.subject.library.dll_name, &self.clock)?);
             prepared = self.prepare_folders_and_commands();
         }
-        let (folders, commands) = prepared?;
+        let (folders, helper_commands) = prepared?;
 
-        let fixture = CaseFixture {
+        Ok(CaseFixture {
             registry: Registry::new(
                 self.cluster.clone(),
                 folders.clone(),
@@ -333,14 +354,16 @@ impl<'a> Runner<'a> {
             properties: self.subject.properties.clone(),
             evidence: evidence.clone(),
             client: self.subject.client.clone(),
-            has_service: self.options.service.is_some(),
+            case_client: CaseClient::new(self.subject.client.clone()),
+            helper_commands,
+            accepted: self.subject.accepted_in(case.name),
             seed: self.options.seed,
             site: self.options.site,
             has_time_budget: self.options.only.is_none(),
-            next_id: 1,
+            wrong_guesses: self.wrong_guesses.clone(),
+            next_id: FIRST_RESOURCE,
             question: None,
-        };
-        Ok((fixture, commands))
+        })
     }
 
     fn prepare_folders_and_commands(&mut self) -> Result<(Folders, HelperCommands)> {
@@ -374,7 +397,10 @@ impl<'a> Runner<'a> {
             &folders,
             self.hosting.wine.as_deref(),
         )?;
-        self.keep_for_later_cases(&folders);
+        // A `--service` starts anew in each case, and its old files would mislead `--before`.
+        if service.is_none() {
+            self.prepared = folders.save();
+        }
         Ok((folders, commands))
     }
 
@@ -383,7 +409,7 @@ impl<'a> Runner<'a> {
         let errors = |name: &str| {
             self.findings
                 .iter()
-                .filter(|finding| finding.case == name && finding.severity == Severity::Error)
+                .filter(|finding| finding.case == name && finding.is_error())
                 .map(LocatedFinding::summary)
                 .collect::<Vec<_>>()
         };
@@ -427,7 +453,8 @@ impl<'a> Runner<'a> {
 
     pub(super) fn finish(mut self) -> Conclusion {
         self.findings.sort_by_key(|finding| {
-            (std::cmp::Reverse(finding.severity), finding.source().is_none())
+            let is_accepted = finding.accepted.is_some();
+            (is_accepted, std::cmp::Reverse(finding.severity), finding.source().is_none())
         });
         if self.subject.client.is_none() && self.can_open && self.question.is_none() {
             let text = "whether the service works for its clients and keeps their data; add \
@@ -439,10 +466,32 @@ impl<'a> Runner<'a> {
             self.not_checked.insert(text.into());
         }
 
+        self.not_checked.extend(self.subject.missing_providers.iter().map(|name| {
+            format!("the resource together with '{name}', which the verifier does not start")
+        }));
+        let mut not_checked = Vec::from_iter(self.not_checked);
+        let has_data = self.subject.client.as_ref().is_some_and(|client| !client.probe);
+        if has_data && !self.findings.iter().any(LocatedFinding::is_error) {
+            not_checked.push(shared_computer::NOT_CHECKED.into());
+        }
+
+        let mut file_warnings = self.subject.warnings.clone();
+        if self.options.only.is_none() && !self.findings.iter().any(LocatedFinding::is_error) {
+            let unused = self.subject.accepted.iter();
+            let unused = unused.filter(|entry| !self.used_acceptances.contains(entry));
+            file_warnings.extend(unused.map(|entry| {
+                format!(
+                    "warning: accepted_findings: the entry for '{}' matches nothing",
+                    entry.rule
+                )
+            }));
+        }
+
         let is_testable = (self.can_open || self.has_proof) && self.question.is_none();
         Conclusion {
             findings: self.findings,
-            not_checked: self.not_checked.into_iter().collect(),
+            not_checked,
+            file_warnings,
             question: self.question,
             is_testable,
             has_left_out_cases: self.has_left_out_cases,
@@ -487,6 +536,15 @@ impl<'a> Runner<'a> {
     }
 }
 
+/// Runs a case, and then reads the client's writes back.
+fn run_and_check_data(case: &Case, fixture: &mut CaseFixture) -> CaseResult {
+    let summary = (case.run)(fixture)?;
+    if !fixture.evidence.has_lasting_error() {
+        fixture.expect_writes_kept()?;
+    }
+    Ok(summary)
+}
+
 fn start_wine(dll_name: &str, clock: &TestClock) -> Result<Arc<StandaloneSession>> {
     let session = StandaloneSession::start(dll_name)?;
     clock.follow_wine(session.prefix());
@@ -502,6 +560,9 @@ fn timing_error(finding: &Finding) -> Option<(Rule, String)> {
 fn timing_errors(evidence: &Evidence) -> BTreeSet<(Rule, String)> {
     evidence.findings.iter().filter_map(|(finding, _)| timing_error(finding)).collect()
 }
+
+/// The names of the cases that [`Runner::cases_across_all`] returns.
+pub(super) const CASES_ACROSS_ALL: [&str; 3] = [SLOW_CASE, FORBIDDEN_CASE, WARNINGS_CASE];
 
 /// The summary case, if any, that collects the findings of this rule from all other cases.
 fn case_across_all(rule: Rule) -> Option<&'static str> {

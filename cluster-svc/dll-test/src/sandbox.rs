@@ -69,7 +69,7 @@ impl Sandbox {
         entries
     }
 
-    pub(super) fn total_bytes(&self) -> u64 {
+    fn total_bytes(&self) -> u64 {
         self.list().values().map(Metadata::len).sum()
     }
 

@@ -5,14 +5,18 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
-use wolfden_api::built_in_types;
+use wolfden_api::built_in_types::{self, Class};
 use wolfden_api::call::TypeSpec;
 use wolfden_api::names::same;
-use wolfden_config::{ClientCommand, Document, Reference, Resource, Setting};
+use wolfden_config::{
+    AcceptedFinding, ClientCommand, Document, Problem, Reference, Resource, Setting,
+};
 use wolfden_project::cluster_file::{ClusterFile, PROJECT_FILE};
+use wolfden_verifier::rules::Rule;
 
 use crate::author_inputs::{self, Property};
-use crate::{LibraryTest, resolve_library_path, usage_error};
+use crate::runner::CASES_ACROSS_ALL;
+use crate::{LibraryTest, all_cases, resolve_library_path, usage_error};
 
 /// The library of the built-in types.
 const BUILT_IN_LIBRARY: &str = "clusres.dll";
@@ -25,6 +29,12 @@ pub(super) struct Subject {
     pub(super) client: Option<ClientCommand>,
     /// The files of the `[lab]` table, if the properties refer to `[[lab folder]]`.
     pub(super) lab_files: Option<BTreeMap<String, String>>,
+    /// The findings that the file accepts.
+    pub(super) accepted: Vec<AcceptedFinding>,
+    /// The file's [`ClusterFile::warnings`].
+    pub(super) warnings: Vec<String>,
+    /// The resources that the tested one depends on in the file, and that the verifier lacks.
+    pub(super) missing_providers: Vec<String>,
 }
 
 impl Subject {
@@ -52,6 +62,9 @@ impl Subject {
                 properties: Vec::new(),
                 client: None,
                 lab_files: None,
+                accepted: Vec::new(),
+                warnings: Vec::new(),
+                missing_providers: Vec::new(),
             },
         };
 
@@ -63,6 +76,13 @@ impl Subject {
                 Some(ClientCommand { command, probe: options.probe, ..ClientCommand::default() });
         }
         Ok(subject)
+    }
+
+    /// The entries of `accepted` that apply to the case with this name.
+    pub(super) fn accepted_in(&self, case: &str) -> Vec<AcceptedFinding> {
+        let applies =
+            |entry: &&AcceptedFinding| entry.case.as_ref().is_none_or(|name| name == case);
+        self.accepted.iter().filter(applies).cloned().collect()
     }
 
     pub(super) fn is_built_in(&self) -> bool {
@@ -99,13 +119,37 @@ impl Subject {
         };
         let mut references = resource.parameters.values().flat_map(Setting::references);
         let uses_lab_folder = references.any(|reference| reference == Reference::LabFolder);
+        let is_supplied = |class| matches!(class, Class::Disk | Class::Address | Class::Name);
+        let providers = group.providers_of(resource).into_iter();
+        let providers = providers.filter(|provider| !is_supplied(provider.class()));
+
+        let problems: Vec<_> = document.accepted_findings.iter().filter_map(check_names).collect();
+        if !problems.is_empty() {
+            return Err(file.error(&problems).into());
+        }
         Ok(Subject {
             library: TypeSpec { name: type_name, dll_name: dll_name(&library)? },
             properties: resource.parameters.iter().map(property).collect(),
             client: document.client.clone().filter(|client| same(&client.resource, &name)),
             lab_files: uses_lab_folder.then(|| document.lab.files.clone()),
+            accepted: document.accepted_findings.clone(),
+            warnings: file.warnings(),
+            missing_providers: providers.map(|provider| provider.name.clone()).collect(),
         })
     }
+}
+
+/// Returns a problem if the entry names a rule or a case that does not exist.
+fn check_names(entry: &AcceptedFinding) -> Option<Problem> {
+    let rules: Vec<&str> = Rule::ALL.iter().map(|rule| rule.description().id).collect();
+    let cases: Vec<&str> = all_cases().map(|(_, case)| case.name).chain(CASES_ACROSS_ALL).collect();
+    let reason = if !rules.contains(&entry.rule.as_str()) {
+        format!("there is no rule '{}'; the rules are: {}", entry.rule, rules.join(", "))
+    } else {
+        let case = entry.case.as_deref().filter(|case| !cases.contains(case))?;
+        format!("there is no case '{case}'; the cases are: {}", cases.join(", "))
+    };
+    Some(Problem { subject: "accepted_findings".to_owned(), reason })
 }
 
 /// The first resource of the type with this name, or else of a custom type. The client's resource

@@ -213,6 +213,15 @@ async fn run_until_signal(options: LabOptions) -> Result<(), LabError> {
     reported
 }
 
+/// The folders with the contents of the disks of the lab in `directory`.
+#[must_use]
+pub fn disks_of(directory: &std::path::Path) -> Vec<std::path::PathBuf> {
+    let entries = std::fs::read_dir(clusres::environment::disks_dir(&directory.join("shared")))
+        .into_iter()
+        .flatten();
+    entries.flatten().map(|entry| entry.path()).collect()
+}
+
 /// Prints the state of the lab, and how to use and stop it.
 async fn print_banner(lab: &RunningLab) -> Result<(), LabError> {
     let LabOptions {
@@ -224,18 +233,18 @@ async fn print_banner(lab: &RunningLab) -> Result<(), LabError> {
     if is_updated && reports_roles && update.is_ok() && lab.state.options.wait.is_none() {
         creation::wait_for_groups(&lab.state).await;
     }
+    // The clients start before the link is printed: whoever sees the link may kill a node at once.
+    tokio::spawn(client::command::run(Arc::downgrade(&lab.state), lab.client.clone()));
     let failure = match &update {
         Ok(_) => wait_for_start(&lab.state).await.err().map(|failure| failure.message),
         Err(error) => Some(error.to_string()),
     };
 
     let mut remarks: Vec<String> = update.unwrap_or_default().lines().map(str::to_owned).collect();
-    // The client starts before the link is printed: whoever sees the link may kill a node at once.
     let is_demo = samples::is_demo(&lab.state);
     if is_demo {
         remarks.extend(samples::start_client(&lab.state, &lab.client).await);
     }
-    tokio::spawn(client::command::run(Arc::downgrade(&lab.state), lab.client.clone()));
     if reports_roles {
         remarks.extend(creation::describe_missing_roles(&lab.state).await.unwrap_or_default());
     }
@@ -321,7 +330,8 @@ async fn print_banner(lab: &RunningLab) -> Result<(), LabError> {
     detach::report_ready(&detached, &lab.state.directory)
 }
 
-/// With `--wait`, waits until the cluster has settled, and fails if a resource has failed.
+/// With `--wait`, waits until the cluster has settled and the file's client has succeeded. Fails if a
+/// resource has failed.
 async fn wait_for_start(lab: &LabState) -> Result<(), Refusal> {
     let Some(seconds) = lab.options.wait else { return Ok(()) };
     let wait = settling::wait_for_nodes(lab, Vec::new(), Goal::NoFailure);

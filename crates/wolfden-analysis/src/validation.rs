@@ -109,7 +109,17 @@ pub struct Status {
     /// Quorum was forced, and another side has quorum too.
     pub has_split_brain: bool,
     pub nodes: Vec<(String, NodeState)>,
-    pub resources: Vec<(String, ResourceState)>,
+    pub resources: Vec<ResourceStatus>,
+}
+
+/// The state of one resource.
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "PascalCase")]
+pub struct ResourceStatus {
+    pub name: String,
+    pub state: ResourceState,
+    /// Why it has failed, unless it has been online since.
+    pub last_error: Option<String>,
 }
 
 /// Why a cluster cannot be validated.
@@ -390,8 +400,11 @@ fn judge_case(case: &Case, severity: Outcome) -> Finding {
 
 fn status_of(state: &ClusterState) -> Status {
     let nodes = state.nodes.values().map(|node| (node.config.name.clone(), node.into()));
-    let resources =
-        state.resources.values().map(|r| (r.config.name.clone(), state.displayed_state(r).into()));
+    let resources = state.resources.values().map(|resource| ResourceStatus {
+        name: resource.config.name.clone(),
+        state: state.displayed_state(resource).into(),
+        last_error: resource.last_cause.as_ref().map(ToString::to_string),
+    });
     Status {
         has_quorum: true,
         has_split_brain: false,
@@ -430,14 +443,15 @@ fn node_status(status: &Status) -> Vec<Finding> {
 }
 
 fn resource_status(status: &Status) -> Vec<Finding> {
-    let findings = status.resources.iter().filter_map(|(name, state)| match state {
+    let describe = |ResourceStatus { name, state, last_error }: &ResourceStatus| match state {
         ResourceState::Online => None,
-        ResourceState::Failed => Some(finding(
-            Outcome::Failed,
-            format!("'{name}' has failed. Run `cluster events --why` to see the cause."),
-        )),
+        ResourceState::Failed => {
+            let cause = last_error.as_ref().map(|cause| format!(": {cause}")).unwrap_or_default();
+            Some(finding(Outcome::Failed, format!("'{name}' has failed{cause}.")))
+        }
         _ => Some(warning(format!("'{name}' is {state}."))),
-    });
+    };
+    let findings = status.resources.iter().filter_map(describe);
     or_success(findings.collect(), "All resources are online.")
 }
 

@@ -51,6 +51,9 @@ pub struct Document {
     pub client: Option<ClientCommand>,
     #[serde(skip_serializing_if = "is_default")]
     pub lab: Lab,
+    /// The findings of `cluster dll test` that do not make it fail.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub accepted_findings: Vec<AcceptedFinding>,
 }
 
 /// The cluster.
@@ -190,6 +193,23 @@ pub struct ClientCommand {
     /// The command's working folder. By default, it is the folder of the file.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub directory: Option<String>,
+}
+
+/// Findings of the verifier that a project has decided to live with. The report still lists them.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+#[cfg_attr(test, derive(utoipa::ToSchema))]
+pub struct AcceptedFinding {
+    /// The rule, which the report shows in brackets after a finding.
+    pub rule: String,
+    /// Accept only the findings of the test case with this name.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub case: Option<String>,
+    /// Accept only the findings whose message contains this text.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub text: Option<String>,
+    /// Why the finding is acceptable.
+    pub reason: String,
 }
 
 /// What only a lab has.
@@ -561,6 +581,7 @@ impl Document {
         self.site_links.clear();
         self.client = None;
         self.lab = Lab::default();
+        self.accepted_findings.clear();
         if let Some(quorum) = &mut self.quorum {
             quorum.witness_site = None;
         }

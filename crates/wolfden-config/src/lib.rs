@@ -54,8 +54,8 @@ use wolfden_api::rpc::Kind;
 use wolfden_engine::state::properties::common;
 
 pub use document::{
-    AffinityRule, Checkpoint, ClientCommand, Cluster, Document, Group, GroupSet, Lab, Network,
-    Node, Quorum, Resource, ResourceType, SiteLink,
+    AcceptedFinding, AffinityRule, Checkpoint, ClientCommand, Cluster, Document, Group, GroupSet,
+    Lab, Network, Node, Quorum, Resource, ResourceType, SiteLink,
 };
 pub use findings::{Finding, Findings, Treatment};
 pub use from_registry::export;

@@ -170,6 +170,36 @@ impl Document {
         problems
     }
 
+    /// A problem for each disk or address that a resource refers to, but does not depend on. The
+    /// cluster may start such a resource before the disk or address is online, and stop it after.
+    #[must_use]
+    pub fn missing_dependencies(&self) -> Vec<Problem> {
+        let mut problems = Vec::new();
+        for Text { subject, name, value, place } in self.texts() {
+            let Place::Resource(group, resource) = place else { continue };
+            let providers = group.providers_of(resource);
+            for reference in bracketed(value).filter_map(Reference::parse) {
+                let (Reference::Disk(used) | Reference::Address(used)) = reference else {
+                    continue;
+                };
+                let is_provider = providers.iter().any(|provider| same(&provider.name, used));
+                if is_provider || same(used, &resource.name) {
+                    continue;
+                }
+
+                let reason = format!(
+                    "{name}: it uses {reference}, but does not depend on '{used}', so it can start \
+                     before '{used}' is online; add [{used}] to depends_on"
+                );
+                let problem = Problem { subject: subject.clone(), reason };
+                if !problems.contains(&problem) {
+                    problems.push(problem);
+                }
+            }
+        }
+        problems
+    }
+
     /// The texts that contain double brackets.
     fn texts<'a>(&'a self) -> Vec<Text<'a>> {
         let mut texts = Vec::new();
@@ -314,6 +344,30 @@ fn check(document: &Document, reference: Reference<'_>, place: Place<'_>) -> Res
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn reference_needs_a_direct_or_indirect_dependency() {
+        let check = |depends_on: &str, expected: &[&str]| {
+            let text = format!(
+                r#"[[groups]]
+                name = "G"
+                resources = [
+                    {{ name = "D", type = "Physical Disk" }},
+                    {{ name = "IP", type = "IP Address", parameters.Address = "10.0.0.1" }},
+                    {{ name = "Cache", type = "T", depends_on = "[D]" }},
+                    {{ name = "R", type = "T", depends_on = "{depends_on}", parameters.A = "[[disk d]]:[[address IP]]" }},
+                ]"#
+            );
+            let problems = Document::parse(&text).expect("it is valid").missing_dependencies();
+            let advice: Vec<_> =
+                problems.iter().filter_map(|problem| problem.reason.rsplit("; ").next()).collect();
+            assert_eq!(advice, expected, "{depends_on}");
+        };
+        check("[D] and [IP]", &[]);
+        check("[Cache] and [IP]", &[]);
+        check("[IP]", &["add [d] to depends_on"]);
+        check("[Cache]", &["add [IP] to depends_on"]);
+    }
 
     #[test]
     fn known_references_are_filled_in_and_a_lone_port_becomes_a_number() {

@@ -13,7 +13,7 @@ use wolfden_engine::state::{
     ImportItem, RULE_TYPES, Subnet, check_name, kind_label_and_code, properties,
 };
 
-use crate::document::{Document, Group, Lab, setting};
+use crate::document::{Document, Group, Lab, Resource, setting};
 use crate::problem_lines::link_subject;
 use crate::references;
 use crate::setting::Settings;
@@ -146,6 +146,11 @@ impl Document {
             if client.command.trim().is_empty() {
                 add("its command is empty".to_owned());
             }
+        }
+
+        for accepted in self.accepted_findings.iter().filter(|one| one.reason.trim().is_empty()) {
+            let reason = format!("say in `reason` why '{}' is accepted", accepted.rule);
+            validator.problems.push(Problem { subject: "accepted_findings".to_owned(), reason });
         }
 
         for group in &self.groups {
@@ -297,6 +302,28 @@ impl Validator {
                 Err(refusal) => self.add(Kind::Resource, &resource.name, refusal.message),
             }
         }
+    }
+}
+
+impl Group {
+    /// The resources of the group that `resource` depends on, directly or indirectly, the nearest
+    /// first. An invalid dependency expression counts as empty.
+    #[must_use]
+    pub fn providers_of<'a>(&'a self, resource: &'a Resource) -> Vec<&'a Resource> {
+        let mut found = vec![resource];
+        let mut next = 0;
+        while let Some(dependent) = found.get(next) {
+            let text = dependent.depends_on.as_deref().unwrap_or_default();
+            let expression = parse_expression(self, text).unwrap_or_default();
+            for (index, provider) in (0_u128..).zip(&self.resources) {
+                let is_known = found.iter().any(|known| known.name == provider.name);
+                if expression.contains(Guid(index)) && !is_known {
+                    found.push(provider);
+                }
+            }
+            next += 1;
+        }
+        found.split_off(1)
     }
 }
 

@@ -1,5 +1,8 @@
-//! The author's client, which judges a service from outside. One rule applies wherever it runs:
-//! acknowledged writes survive a change of owner.
+//! The author's client, which judges a service from outside. Two rules apply wherever it runs:
+//!
+//! 1. Acknowledged writes last as long as the disk.
+//! 2. A write fails once the resource has finished going offline on every node, unless the resource
+//!    type has not started the server.
 //!
 //! The client is a shell command. `COMMAND write N` stores a number, and exits with 0 once the
 //! service has acknowledged it. `COMMAND read` prints all stored numbers. If the author says that
@@ -8,7 +11,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::io::{self, Read, Seek};
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -33,6 +36,9 @@ const NUMBER_GAP: u64 = 100_001;
 /// numbers therefore fit into a signed 32-bit integer.
 const MAX_FIRST_NUMBER: u64 = 1 << 30;
 const MAX_OUTPUT_BYTES: u64 = 64 << 20;
+/// How much of a failed command's output is quoted. Warnings come before the reason, and a hint may
+/// follow it.
+const QUOTED_LINES: usize = 2;
 const MAX_QUOTED_CHARS: usize = 200;
 
 /// The environment variables of a client by name. A list has one item on each line.
@@ -43,16 +49,15 @@ pub type Properties = BTreeMap<String, Value>;
 pub struct Client {
     command: ClientCommand,
     environment: BTreeMap<String, String>,
-    writes: Arc<Mutex<Writes>>,
+    /// The number for the next write.
+    next: Arc<AtomicU64>,
+    acknowledged: Arc<Mutex<Writes>>,
     /// Makes a running command end early.
     is_cancelled: Arc<AtomicBool>,
 }
 
-#[derive(Default)]
-struct Writes {
-    next: u64,
-    acknowledged: BTreeSet<u64>,
-}
+/// A record of acknowledged writes.
+pub type Writes = BTreeSet<u64>;
 
 /// Why a client is not satisfied.
 #[derive(Debug, thiserror::Error)]
@@ -70,6 +75,11 @@ pub enum ClientError {
     NotStored(u64),
     #[error("{lost} of {acknowledged} acknowledged writes are missing")]
     LostWrites { lost: usize, acknowledged: usize },
+    #[error(
+        "a write was acknowledged while the resource was offline on every node, so Offline or \
+         Terminate has left the server running"
+    )]
+    WrittenWhileOffline,
 }
 
 impl Client {
@@ -84,7 +94,8 @@ impl Client {
         let client = Client {
             command: command.clone(),
             environment: environment_of(properties),
-            writes: Arc::default(),
+            next: Arc::default(),
+            acknowledged: Arc::default(),
             is_cancelled: Arc::default(),
         };
         if client.is_probe() {
@@ -95,7 +106,7 @@ impl Client {
         // A read can also fail because nothing has been written yet.
         let stored = client.read().unwrap_or_default();
         let first = NUMBER_GAP + stored.range(..MAX_FIRST_NUMBER).next_back().unwrap_or(&0);
-        client.writes().next = first;
+        client.next.store(first, Ordering::Relaxed);
         client.request()?;
         if client.lost_writes()?.is_empty() {
             Ok(client)
@@ -108,6 +119,12 @@ impl Client {
     #[must_use]
     pub fn with_properties(&self, properties: &Properties) -> Client {
         Client { environment: environment_of(properties), ..self.clone() }
+    }
+
+    /// A clone with an empty record of its own, for a server that may use other data.
+    #[must_use]
+    pub fn with_new_record(&self) -> Client {
+        Client { acknowledged: Arc::default(), ..self.clone() }
     }
 
     /// A clone whose command is killed as soon as `is_cancelled` is set.
@@ -131,20 +148,32 @@ impl Client {
             return self.run(&[]).map(drop);
         }
 
-        let number = {
-            let mut writes = self.writes();
-            writes.next += 1;
-            writes.next - 1
-        };
+        let number = self.next.fetch_add(1, Ordering::Relaxed);
         self.run(&["write", &number.to_string()])?;
-        self.writes().acknowledged.insert(number);
+        self.writes().insert(number);
         Ok(())
+    }
+
+    /// Tries a write, and returns whether it was acknowledged. Always false for a probe.
+    #[must_use]
+    pub fn can_write(&self) -> bool {
+        !self.is_probe() && self.request().is_ok()
+    }
+
+    /// Judges a write that was acknowledged while the resource was offline. Call this after all
+    /// processes that the resource type has started are gone. If the server still works then, the
+    /// type has not started it.
+    ///
+    /// # Errors
+    /// The server has gone with those processes.
+    pub fn expect_outside_server(&self) -> Result<(), ClientError> {
+        if self.can_write() { Ok(()) } else { Err(ClientError::WrittenWhileOffline) }
     }
 
     /// How many writes the service has acknowledged.
     #[must_use]
     pub fn acknowledged(&self) -> usize {
-        self.writes().acknowledged.len()
+        self.writes().len()
     }
 
     /// Reads the numbers back, and returns the acknowledged ones that are missing.
@@ -153,16 +182,22 @@ impl Client {
     /// The command fails.
     pub fn lost_writes(&self) -> Result<BTreeSet<u64>, ClientError> {
         // A write that is acknowledged during the read need not be in its output.
-        let acknowledged = self.writes().acknowledged.clone();
+        let acknowledged = self.record();
         if acknowledged.is_empty() {
             return Ok(acknowledged);
         }
         Ok(&acknowledged - &self.read()?)
     }
 
-    /// Excuses the service from keeping the writes so far, because a test has removed them.
-    pub fn forget_writes(&self) {
-        self.writes().acknowledged.clear();
+    /// The acknowledged writes. A test keeps them with a backup of the disk.
+    #[must_use]
+    pub fn record(&self) -> Writes {
+        self.writes().clone()
+    }
+
+    /// Goes back to an earlier record, because a test has restored the disk.
+    pub fn restore_record(&self, earlier: &Writes) {
+        self.writes().clone_from(earlier);
     }
 
     fn read(&self) -> Result<BTreeSet<u64>, ClientError> {
@@ -206,30 +241,40 @@ impl Client {
             return Ok(output);
         }
         let mut text = format!("`{line}` ended with {status}");
-        let all_output = read_text(stderr)? + &output;
-        if let Some(reason) = all_output.lines().find(|line| !line.trim().is_empty()) {
-            text += &format!(" ({reason:.MAX_QUOTED_CHARS$})");
+        let errors = read_text(stderr)?;
+        if let Some(reason) = quote_end(&errors).or_else(|| quote_end(&output)) {
+            text += &format!(" ({reason})");
         }
         Err(ClientError::Failed(text))
     }
 
     fn writes(&self) -> MutexGuard<'_, Writes> {
-        self.writes.lock().unwrap_or_else(PoisonError::into_inner)
+        self.acknowledged.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-/// The client of a scenario. It makes a request between the steps, whenever its resource is online.
+/// The client of a scenario. It makes a request between the steps, whenever its resource is online,
+/// and one each time that the resource has gone offline.
 pub struct ScenarioClient {
     pub command: ClientCommand,
     client: Option<Client>,
     /// Why the latest check failed. A fault may explain that, so the scenario continues.
     failure: Option<ClientError>,
+    /// The resource has not been online since the last write that should have failed.
+    is_offline_checked: bool,
+    has_written_while_offline: bool,
 }
 
 impl ScenarioClient {
     #[must_use]
     pub fn new(command: ClientCommand) -> ScenarioClient {
-        ScenarioClient { command, client: None, failure: None }
+        ScenarioClient {
+            command,
+            client: None,
+            failure: None,
+            is_offline_checked: false,
+            has_written_while_offline: false,
+        }
     }
 
     /// Reads all acknowledged writes back, and makes another request. Returns how many writes were
@@ -238,12 +283,13 @@ impl ScenarioClient {
     /// # Errors
     /// Writes are lost, or the very first request fails.
     pub fn check(&mut self, properties: &Properties) -> Result<usize, ClientError> {
-        let Some(client) = &self.client else {
+        self.is_offline_checked = false;
+        let Some(client) = &mut self.client else {
             self.client = Some(Client::connect(&self.command, properties)?);
             return Ok(0);
         };
 
-        let client = client.with_properties(properties);
+        *client = client.with_properties(properties);
         let acknowledged = client.acknowledged();
         match client.lost_writes() {
             Ok(lost) if lost.is_empty() => {
@@ -258,13 +304,51 @@ impl ScenarioClient {
         }
     }
 
-    /// Called at the end of the scenario.
+    /// Tries a write, which [`ScenarioClient::finish`] judges. Call this while the resource is offline
+    /// on every node, and no other resource runs a program that could be the server.
+    pub fn check_offline(&mut self) {
+        if !std::mem::replace(&mut self.is_offline_checked, true) {
+            self.has_written_while_offline |= self.client.as_ref().is_some_and(Client::can_write);
+        }
+    }
+
+    /// Called at the end of the scenario, after all of the cluster's processes are gone.
     ///
     /// # Errors
-    /// The latest check failed, so it is unknown whether the service works and has kept its data.
+    /// The server was left running while the resource was offline. Or the latest check failed, so it
+    /// is unknown whether the service works and has kept its data.
     pub fn finish(&mut self) -> Result<(), ClientError> {
-        self.failure.take().map_or(Ok(()), Err)
+        if let Some(client) = self.client.as_ref().filter(|_| self.has_written_while_offline) {
+            client.expect_outside_server()?;
+        }
+        match self.failure.take() {
+            Some(error) => Err(ClientError::Failed(format!(
+                "it failed when the resource was last online: {error}"
+            ))),
+            None => Ok(()),
+        }
     }
+}
+
+/// The warning for a lab, where the second rule cannot be proved.
+#[must_use]
+pub fn describe_write_while_offline(resource: &str) -> String {
+    format!(
+        "a write was acknowledged while {resource} was offline. Unless its server runs without the \
+         resource, Offline or Terminate has left the server running"
+    )
+}
+
+/// The line that ends the report of a scenario that has passed with real code. `client` is the one
+/// that has run.
+#[must_use]
+pub fn describe_unchecked(client: Option<&ClientCommand>) -> String {
+    let text = match client {
+        None => "whether the service works and keeps its data, because no [client] was run",
+        Some(client) if client.probe => "whether data is lost, because the client is a probe",
+        Some(_) => crate::shared_computer::NOT_CHECKED,
+    };
+    format!("Not checked: {text}.")
 }
 
 /// A resource's private properties. Only its library knows the defaults, which are `described`, and
@@ -301,6 +385,24 @@ fn environment_of(properties: &Properties) -> BTreeMap<String, String> {
     // The shell needs its own PATH.
     let usable = properties.iter().filter(|(name, _)| *name != "PATH" && !name.contains('='));
     usable.map(|(name, value)| (name.clone(), text_of(value))).collect()
+}
+
+/// The last lines that are not blank, as one line. A long line loses its middle.
+fn quote_end(output: &str) -> Option<String> {
+    let shorten = |line: &str| {
+        let letters: Vec<char> = line.chars().collect();
+        if letters.len() <= MAX_QUOTED_CHARS {
+            return line.to_owned();
+        }
+        let start = String::from_iter(&letters[..MAX_QUOTED_CHARS / 2]);
+        let end = String::from_iter(&letters[letters.len() - MAX_QUOTED_CHARS / 2..]);
+        format!("{start}...{end}")
+    };
+
+    let newest_first = output.lines().rev().map(str::trim).filter(|line| !line.is_empty());
+    let mut lines: Vec<String> = newest_first.take(QUOTED_LINES).map(shorten).collect();
+    lines.reverse();
+    (!lines.is_empty()).then(|| lines.join(" | "))
 }
 
 fn read_text(mut file: File) -> io::Result<String> {
@@ -353,6 +455,42 @@ mod tests {
         Client::connect(&command(&line, true), &Properties::new())?;
         // The second run gets the lock only if the first one's `sleep` is gone.
         Client::connect(&command(&line, true), &Properties::new()).map(drop)
+    }
+
+    #[test]
+    fn write_while_offline_is_an_error_unless_the_server_outlives_the_cluster() {
+        let finish = |probe: bool, outlives_offline: bool, outlives_cluster: bool| {
+            let folder = tempfile::tempdir().expect("a folder");
+            let file = folder.path().join("numbers");
+            let stop_server = || drop(std::fs::remove_file(&file));
+            std::fs::write(&file, "").expect("written");
+            let line = format!("f() {{ cat {0} && echo $2 >>{0}; }}; f", file.display());
+            let mut client = ScenarioClient::new(command(&line, probe));
+
+            client.check(&Properties::new()).expect("the server runs");
+            if !outlives_offline {
+                stop_server();
+            }
+            client.check_offline();
+            if !outlives_cluster {
+                stop_server();
+            }
+            client.finish()
+        };
+        assert!(matches!(finish(false, true, false), Err(ClientError::WrittenWhileOffline)));
+        assert!(finish(false, false, false).is_ok());
+        assert!(finish(false, true, true).is_ok());
+        assert!(finish(true, true, false).is_ok());
+    }
+
+    #[test]
+    fn failure_quotes_the_end_of_the_output() {
+        let line = "printf 'first\\nwarning %0300d\\n%0300d is too long\\n\\n' 0 0 >&2; false";
+        let error = Client::connect(&command(line, true), &Properties::new()).err();
+        let error = error.expect("an error").to_string();
+        let (_, quoted) = error.split_once("ended with").expect("an exit status");
+        assert!(quoted.ends_with("0 is too long)") && !quoted.contains("first"), "{quoted}");
+        assert!(quoted.len() < 3 * MAX_QUOTED_CHARS, "{quoted}");
     }
 
     #[test]

@@ -212,7 +212,9 @@ impl ClusterFile {
         (document, problems)
     }
 
-    /// A line for each argument that names a file of the project in a way that no node can follow.
+    /// A line for each likely mistake that leaves the file valid: a disk or an address that is used
+    /// without a dependency, and an argument that names a file of the project in a way that no node
+    /// can follow. Every tool that reads the file prints them.
     #[must_use]
     pub fn warnings(&self) -> Vec<String> {
         let Some(folder) = folder_of(&self.path).filter(|_| !self.is_foreign) else {
@@ -220,7 +222,7 @@ impl ClusterFile {
         };
         let (document, _) = self.with_absolute_paths();
 
-        let mut warnings = Vec::new();
+        let mut problems = document.missing_dependencies();
         for (_, resource) in document.resources() {
             if resource.text("CurrentDirectory").is_some() {
                 continue;
@@ -245,11 +247,10 @@ impl ClusterFile {
                     "{COMMAND_LINE}: the program starts in its node's own folder, where there is no \
                      {name}; to use the file of your project, {advice}"
                 );
-                let problem = Problem::of(Kind::Resource, &resource.name, reason);
-                warnings.push(format!("warning: {}", self.describe(&problem)));
+                problems.push(Problem::of(Kind::Resource, &resource.name, reason));
             }
         }
-        warnings
+        problems.iter().map(|problem| format!("warning: {}", self.describe(problem))).collect()
     }
 
     fn describe(&self, problem: &Problem) -> String {

@@ -4,3 +4,4 @@
 
 pub mod client;
 pub mod cluster_file;
+pub mod shared_computer;

@@ -13,7 +13,7 @@ use wolfden_sim::scenario::parse_file_with;
 use wolfden_sim::scenario::script::{Action, Script, Setup, Step, StepKind};
 
 use crate::project::tested_types;
-use crate::scenario::{self, Library, LoadError, Report, cluster_loader};
+use crate::scenario::{self, Library, LoadError, Report, Verdict, cluster_loader};
 
 /// The options for scenarios whose resources run a library.
 #[derive(clap::Args, Clone, Debug, Default, PartialEq)]
@@ -45,11 +45,11 @@ pub struct LibraryScenario {
     libraries: Vec<Library>,
     options: scenario::Options,
     /// The types that run real code.
-    pub types: BTreeSet<String>,
+    types: BTreeSet<String>,
     /// The scenario asks for real code: it has a client, a `fault` line or a library from an option.
     pub needs_libraries: bool,
     /// The resource of the file's client, if it is only simulated, so that the client is not run.
-    pub unchecked_resource: Option<String>,
+    unchecked_resource: Option<String>,
 }
 
 impl LibraryOptions {
@@ -117,8 +117,27 @@ impl LibraryScenario {
     #[must_use]
     pub fn run(&self, text: &str, storm_seed: Option<u64>, records_history: bool) -> Report {
         let options = scenario::Options { storm_seed, records_history, ..self.options.clone() };
-        scenario::run_with(text, &self.libraries, &options)
+        let mut report = scenario::run_with(text, &self.libraries, &options);
+
+        if report.verdict == Verdict::Passed {
+            if let Some(resource) = &self.unchecked_resource {
+                let note =
+                    format!("the client was not run, because '{resource}' is only simulated");
+                report.notes.insert(0, note);
+            }
+            if self.types.is_empty() {
+                report.notes.insert(0, "no library was run; all resources were simulated".into());
+            }
+        }
+        report
     }
+}
+
+/// The warnings about the `setup` file of the scenario in `file`, whose content is `text`.
+#[must_use]
+pub fn setup_warnings(file: &Path, text: &str) -> Vec<String> {
+    let script = parse_file_with(text, Some(&cluster_loader(file))).unwrap_or_default();
+    setup_file(&script).map(|file| file.warnings()).unwrap_or_default()
 }
 
 fn setup_file(script: &Script) -> Option<ClusterFile> {

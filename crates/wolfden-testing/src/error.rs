@@ -35,7 +35,7 @@ pub(crate) enum StepError {
     WindowsLibrary { library: PathBuf },
     #[error("'{resource}' is online on {node}, but its client reports a problem: {error}")]
     Client { resource: String, node: String, error: ClientError },
-    #[error("the client of '{resource}' failed when that resource was last online: {error}")]
+    #[error("the client of '{resource}' reports a problem: {error}")]
     ClientUnsatisfied { resource: String, error: ClientError },
     #[error(
         "'{resource}' still has its data on {node}, although it has never written to the role's \

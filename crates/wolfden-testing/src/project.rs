@@ -11,9 +11,10 @@ use wolfden_api::names::{fold, same};
 use wolfden_api::object::Object;
 use wolfden_api::{EntryPointKind, Guid, NodeId};
 use wolfden_config::{Document, Group, NewCluster, Reference, ResourceType, plan};
-use wolfden_engine::state::Command;
+use wolfden_engine::state::{ClusterState, Command, ResourceState};
 use wolfden_project::client::{self, ADDRESS_VARIABLE, Properties, ScenarioClient};
 use wolfden_project::cluster_file::{ClusterFile, is_windows_file, write_lab_files};
+use wolfden_project::shared_computer;
 use wolfden_sim::scenario::Runner;
 use wolfden_sim::scenario::script::{FileCluster, Setup};
 
@@ -193,7 +194,7 @@ impl Cluster {
         }
     }
 
-    /// Runs the file's client, if its resource is online.
+    /// Runs the file's client, if its resource is online or has gone offline.
     pub(crate) fn check_client(&mut self) -> Result<(), StepError> {
         // Time may pass during the check, which must not start another check.
         let Some(mut check) = self.client.take() else { return Ok(()) };
@@ -202,9 +203,39 @@ impl Cluster {
         result
     }
 
-    /// Fails if the client's last request failed.
+    /// The lines that qualify a scenario's verdict.
+    pub(crate) fn notes(&self, has_passed: bool) -> Vec<String> {
+        let host = self.host.borrow();
+        let mut notes = Vec::new();
+        let Some(state) = self.runner.cluster_state() else { return notes };
+
+        let has_library = |id: &Guid| host.library(&state.resources[id].config.type_name).is_some();
+        for id in state.resources.keys().filter(|id| has_library(id)) {
+            for provider in providers_of(&state, *id).iter().filter(|id| !has_library(id)) {
+                let name = state.resource_name(*provider);
+                let type_name = &state.resources[provider].config.type_name;
+                if !providers::is_provider_type(type_name) {
+                    notes.push(format!(
+                        "'{}' depends on '{name}' ({type_name}), which is only simulated here; \
+                         `cluster scenario run --real` runs it",
+                        state.resource_name(*id)
+                    ));
+                }
+            }
+        }
+
+        let named = shared_computer::data_named_after_host(host.disks.all_contents());
+        notes.extend(named.map(|text| format!("warning: {text}")));
+        if has_passed && state.resources.keys().any(has_library) {
+            let command = self.client.as_ref().map(|check| &check.client.command);
+            notes.push(client::describe_unchecked(command));
+        }
+        notes
+    }
+
+    /// Gives the client's verdict. The cluster must have been shut down.
     pub(crate) fn finish_client(&mut self) -> Result<(), StepError> {
-        let Some(mut check) = self.client.take() else { return Ok(()) };
+        let Some(check) = &mut self.client else { return Ok(()) };
         let resource = check.client.command.resource.clone();
         check.client.finish().map_err(|error| StepError::ClientUnsatisfied { resource, error })
     }
@@ -217,6 +248,9 @@ impl Cluster {
         };
         let owner = self.world().machines().values().find(is_online);
         let Some((owner, node)) = owner.map(|machine| (machine.id, machine.name.clone())) else {
+            if self.is_offline_without_other_programs(id) {
+                check.client.check_offline();
+            }
             return Ok(());
         };
         let resource = self.cluster_state().resource_name(id);
@@ -248,6 +282,23 @@ impl Cluster {
         Ok(())
     }
 
+    /// Whether a resource has finished going offline, and no library runs anything on any node.
+    fn is_offline_without_other_programs(&self, id: Guid) -> bool {
+        let Some(world) = self.runner.world_ref() else { return false };
+        let Some(state) = world.quorate_state() else { return false };
+        let host = self.host.borrow();
+        let has_library = |id: &Guid| {
+            let resource = state.resources.get(id);
+            resource.is_some_and(|found| host.library(&found.config.type_name).is_some())
+        };
+
+        let mut instances = world.machines().values().flat_map(|machine| &machine.instances);
+        let is_anything_running =
+            instances.any(|(id, instance)| instance.is_running && has_library(id));
+        let resource = state.resources.get(&id);
+        resource.is_some_and(|found| found.state == ResourceState::Offline) && !is_anything_running
+    }
+
     fn client_properties(&self, id: Guid, described: &[Description]) -> Properties {
         let state = self.cluster_state();
         let key = state.hive.key(&Object::Resource(id).parameters_key());
@@ -258,7 +309,7 @@ impl Cluster {
 
         let host = self.host.borrow();
         let is_online = |provider: &Guid| state.resources[provider].state.client_name() == "Online";
-        let mut providers = self.providers_of(id).into_iter().filter(is_online);
+        let mut providers = providers_of(state, id).into_iter().filter(is_online);
         if let Some(address) = providers.find_map(|provider| host.mapped_addresses.get(&provider)) {
             properties.insert(ADDRESS_VARIABLE.to_owned(), address.to_string().into());
         }
@@ -268,29 +319,29 @@ impl Cluster {
     /// The files on the disks that a resource depends on; `None` if it depends on no disk.
     fn files_on_disks(&self, id: Guid) -> Option<Vec<FileStamp>> {
         let disks = &self.host.borrow().disks;
-        let mut own = self.providers_of(id);
+        let mut own = providers_of(self.cluster_state(), id);
         own.retain(|provider| disks.contains(*provider));
         if own.is_empty() {
             return None;
         }
         Some(own.into_iter().flat_map(|disk| disks.files(disk)).collect())
     }
+}
 
-    /// The resources that a resource depends on, directly or indirectly, the nearest first.
-    fn providers_of(&self, id: Guid) -> Vec<Guid> {
-        let resources = &self.cluster_state().resources;
-        let mut found = vec![id];
-        let mut next = 0;
-        while let Some(resource) = found.get(next).and_then(|id| resources.get(id)) {
-            for provider in resource.config.dependencies.providers() {
-                if !found.contains(&provider) {
-                    found.push(provider);
-                }
+/// The resources that a resource depends on, directly or indirectly, the nearest first.
+fn providers_of(state: &ClusterState, id: Guid) -> Vec<Guid> {
+    let resources = &state.resources;
+    let mut found = vec![id];
+    let mut next = 0;
+    while let Some(resource) = found.get(next).and_then(|id| resources.get(id)) {
+        for provider in resource.config.dependencies.providers() {
+            if !found.contains(&provider) {
+                found.push(provider);
             }
-            next += 1;
         }
-        found.split_off(1)
+        next += 1;
     }
+    found.split_off(1)
 }
 
 fn free_port() -> u16 {

@@ -92,6 +92,11 @@ impl Disks {
         self.dir.join(disk_name(id))
     }
 
+    /// The [`Disks::contents`] of every disk.
+    pub(crate) fn all_contents(&self) -> Vec<PathBuf> {
+        self.mounts.keys().map(|id| self.contents(*id)).collect()
+    }
+
     /// The files on a disk.
     pub(crate) fn files(&self, id: Guid) -> Vec<FileStamp> {
         let stamp = |entry: walkdir::DirEntry| {

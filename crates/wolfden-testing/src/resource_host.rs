@@ -41,6 +41,7 @@ use crate::Fault;
 use crate::error::StepError;
 use crate::injected_faults::{InjectedFaults, InjectionPoint};
 use crate::library::Library;
+use crate::monitor_process::output::MonitorOutput;
 use crate::monitor_process::protocol::{Input, Report, Setup};
 use crate::monitor_process::{MonitorProcess, Session};
 use crate::providers::{self, Disks};
@@ -120,6 +121,7 @@ pub(crate) struct ResourceHost {
     dir: ScratchDir,
     report_sender: Sender<(u64, Option<Report>)>,
     reports: Receiver<(u64, Option<Report>)>,
+    pub(crate) output: MonitorOutput,
     pub(crate) libraries: Vec<Library>,
     /// The types that were asked [`TYPE_QUERIES`].
     queried_types: BTreeSet<String>,
@@ -159,6 +161,7 @@ impl ResourceHost {
             dir,
             report_sender,
             reports,
+            output: MonitorOutput::new(),
             libraries: Vec::new(),
             queried_types: BTreeSet::new(),
             next_registry_check: Time(0),
@@ -412,7 +415,12 @@ impl ResourceHost {
         };
         let serial = self.next_number();
         let process = self.find_process(node, monitor).unwrap_or_else(|| {
-            Rc::new(MonitorProcess::for_node(&setup, serial, self.report_sender.clone()))
+            Rc::new(MonitorProcess::for_node(
+                &setup,
+                serial,
+                self.report_sender.clone(),
+                &self.output,
+            ))
         });
         let hosted = HostedResource {
             spec,

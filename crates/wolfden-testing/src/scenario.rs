@@ -20,7 +20,11 @@
 //!
 //! A scenario can instead begin with `setup FILE`. The roles of that configuration file then run
 //! their libraries. If the file has a client, it writes whenever time has passed and its resource is
-//! online, and the scenario fails if an acknowledged write is ever missing.
+//! online. The scenario fails if an acknowledged write is ever missing, or if a write succeeds after
+//! the resource has gone offline.
+//!
+//! A resource that fails before `begin` fails the scenario at once, unless a line has injected that
+//! failure.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -113,7 +117,10 @@ pub fn run_with(text: &str, libraries: &[Library], options: &Options) -> Report 
             witness: Some(crate::arbitration::loader(libraries.to_vec())),
             cluster: Some(cluster_loader(&options.file)),
         },
-        |_| LibraryRunner::new(&mut cluster),
+        |script| {
+            cluster.runner.transcript_mut().watch_setup(script);
+            LibraryRunner::new(&mut cluster)
+        },
     );
 
     let (script_text, _) = scenario::golden::split(text);
@@ -129,12 +136,15 @@ pub fn run_with(text: &str, libraries: &[Library], options: &Options) -> Report 
         report = Report::from_runner(failures, &LibraryRunner::new(&mut cluster));
     }
 
-    let has_passed = report.verdict == Verdict::Passed;
-    let client_result = if has_passed { cluster.finish_client() } else { Ok(()) };
-    if let Err(error) = cluster.shut_down().and(client_result) {
+    let mut end = cluster.shut_down();
+    if report.verdict == Verdict::Passed {
+        end = end.and_then(|()| cluster.finish_client());
+    }
+    if let Err(error) = end {
         report.failures.push(Failure::at(last_line, format!("at the end: {error}")));
         report.verdict = Verdict::Failed;
     }
+    report.notes = cluster.notes(report.verdict == Verdict::Passed);
     report
 }
 
@@ -158,6 +168,13 @@ impl<'a> LibraryRunner<'a> {
         let result = step(&mut self.cluster.runner);
         self.cluster.flush_log_lines();
         self.cluster.host.borrow_mut().check()?;
+
+        if let Err(SimError::FailedInSetup(mut failure)) = result {
+            // The output is complete only when the monitors and their programs are gone.
+            self.cluster.shut_down()?;
+            failure.output = self.cluster.host.borrow_mut().output.finish();
+            return Err(SimError::FailedInSetup(failure).into());
+        }
         Ok(result?)
     }
 

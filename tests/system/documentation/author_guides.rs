@@ -83,7 +83,8 @@ const TEMPLATES_UNDER_THE_VERIFIER: &str = r#"for language in c cpp rust; do
             make verify OPTIONS="--seed $seed"
         fi | tee report
         grep 'no problems found' report
-        grep 'Not checked: whether' report && exit 1
+        grep 'Not checked: whether writes are flushed' report
+        grep -E 'Not checked: whether (the service|data|Online|Offline)' report && exit 1
     done
     cd ../..
 done
@@ -137,6 +138,160 @@ for language in c cpp rust; do
     check "s|\"numbers\"|\"$PWD/numbers\"|" "never written to the role's disk"
     cd ../..
 done"#;
+
+/// A server that never listens fails each template's test at its first Online, with its output.
+const SERVERS_THAT_CANNOT_START: &str = r#"printf '#!/bin/sh\necho "the licence has expired"\nexec sleep 600\n' >server
+chmod +x server
+check() {
+    "$@" >report 2>/dev/null && { cat report; exit 1; }
+    grep -A5 'failed on n1 during the setup.*not ready within' report | grep 'licence has expired' || { cat report; exit 1; }
+    grep 'on n2' report && exit 1
+    true
+}
+for language in c cpp rust; do
+    mkdir $language && cd $language && cluster restype new Late --lang $language && cd late
+    grep -x 'StartTimeout = 10' cluster.toml
+    sed -i 's|^Program = .*|Program = "../../server"|; s/^StartTimeout = .*/StartTimeout = 1/' cluster.toml
+    if test $language = rust; then cargo build && check cargo test --test failover; else check make test; fi
+    test $language = cpp || check cluster scenario run tests/failover.scenario --real
+    cd ../..
+done
+
+# A failure that the scenario injects is no reason to stop.
+cd c/late
+sed -i 's|^Program = .*|Program = "./sample-server"|; s/^StartTimeout = .*/StartTimeout = 10/' cluster.toml
+printf 'setup cluster.toml\nfault Server Online fail 5 once\nbegin\nuntil Server is Online\n' >injected.scenario
+cluster scenario run injected.scenario"#;
+
+/// Mistakes in a C project that all of its tools used to overlook.
+const PROJECTS_WITH_HIDDEN_MISTAKES: &str = r#"project() { cd "$top"; mkdir $1; cd $1; cluster restype new Sample --lang c; cd sample; }
+fails() { "$@" >report 2>&1 && { cat report; exit 1; }; cat report; }
+top=$PWD
+
+project no-dependency
+sed -i 's|^depends_on = .*|depends_on = "[IP]"|' cluster.toml
+warning="warning: .*cluster.toml:[0-9]*: .*does not depend on 'Disk'"
+fails make test | grep "$warning"
+grep 'FAILED.*until Server is Online on n2' report
+cluster dll test --only 'online and offline' | grep "$warning"
+cluster validate cluster.toml 2>&1 | grep "$warning"
+
+project host-name
+sed -i 's|^    FILE \*numbers = fopen("numbers"|    char name[300] = "numbers-";\n    gethostname(name + 8, 256);\n    FILE *numbers = fopen(name|' sample-server.c
+make test >report
+grep "warning: numbers-.* is named after this computer's host name" report
+tail -n 1 report | grep 'Not checked: whether writes are flushed'
+cluster dll test --only 'online and offline' | grep 'warning: numbers-.* is named after'
+
+project left-running
+printf '#!/bin/sh\nsetsid "%s/sample-server" "$@" &\nexec sleep 600\n' "$PWD" >start && chmod +x start
+sed -i 's|/sample-server"|/start"|' cluster.toml
+sed -i 's|ask(&self->address, "STOP\\n", NULL, BRIEF_TIMEOUT_MS)|self \&\& kill(server->pid, SIGTERM) == 0|' sample.c
+fails make test | grep 'FAILED.*acknowledged while the resource was offline'
+
+project simulated-provider
+sed -i 's|^depends_on = .*|depends_on = "[Disk] and [IP] and [Cache]"|' cluster.toml
+sed -i 's|^\[client\]|[[groups.resources]]\nname = "Cache"\ntype = "Generic Application"\nparameters.CommandLine = "sleep 600"\n&|' cluster.toml
+make test | grep "depends on 'Cache' (Generic Application), which is only simulated"
+cluster dll test --only 'open and close' | grep "Not checked: the resource together with 'Cache'"
+
+# After a failed start, this type deletes its data and tries again.
+project resets
+sed -i 's|^    bool is_ready = wait_until_ready.*|&\
+    if (!is_ready \&\& report(self, ClusterResourceOnlinePending)) {\
+        char folder[TEXT_BYTES], file[TEXT_BYTES + 10];\
+        child_kill(\&server);\
+        to_ascii(folder, properties->directory);\
+        snprintf(file, sizeof file, "%s/numbers", folder);\
+        unlink(file);\
+        if (!start_server(self, properties, \&server)) return false;\
+        is_ready = wait_until_ready(self, \&server, properties->start_timeout_s);\
+    }|' sample.c
+make
+fails cluster dll test --only 'damage while starting'
+head -n 1 report | grep 'error: when the application is killed during Online, .* missing .*data-loss'
+printf '[[accepted_findings]]\nrule = "data-los"\nreason = "It is a cache."\n' >>cluster.toml
+fails cluster dll test | grep "there is no rule 'data-los'"
+sed -i 's/data-los/data-loss/' cluster.toml
+cluster dll test --only 'damage while starting' >report
+grep -A1 'accepted: when the application is killed' report | grep 'reason: It is a cache.'
+tail -n 1 report | grep 'no errors.*accepted finding'"#;
+
+/// A server that runs outside the cluster may answer while the resource is offline, but IsAlive must
+/// notice its death.
+const SERVER_OUTSIDE_THE_CLUSTER: &str = r#"cluster restype new Sample --lang c
+cd sample
+make sample-server
+client="Address=127.0.9.77 Port=7400 bash $PWD/tests/client.sh"
+printf '#!/bin/sh\nexit 0\n' >agent.sh
+chmod +x agent.sh
+verify() {
+    cluster dll test clusres.dll --type "Generic Script" --property "ScriptFilepath=$PWD/agent.sh" --client "$client" \
+        --service "cd \$WOLFDEN_TEST_DIR && exec $PWD/sample-server 127.0.9.77 7400" \
+        --before "until $client read; do sleep 0.1; done" --only "$1"
+}
+verify 'online and offline'
+verify 'damage while online' >report && exit 1
+grep 'error: when the server of --service is killed, IsAlive still succeeds' report
+printf '#!/bin/sh\ntest $1 != IsAlive || %s read\n' "$client" >agent.sh
+verify 'damage while online' | grep 'no problems found'
+
+./sample-server 127.0.9.77 7400 &
+trap "kill $!" EXIT
+until eval "$client read"; do sleep 0.1; done
+cat >outside.toml <<END
+nodes = [{ name = "n1" }, { name = "n2" }]
+cluster.timing = "lab"
+client = { resource = "Agent", command = "$client" }
+groups = [{ name = "G", resources = [{ name = "Agent", type = "Generic Script", parameters.ScriptFilepath = "./agent.sh" }] }]
+END
+printf 'setup outside.toml\nbegin\noffline G\nuntil G is Offline\n' >outside.scenario
+cluster scenario run outside.scenario --real"#;
+
+/// `up --wait` waits for the client, which needs what the second tier of a role gets as its
+/// environment.
+const SECOND_TIER_WITH_A_CLIENT: &str = r#"cat >front.sh <<END
+#!/bin/sh
+sleep 1
+echo "\$WOLFDEN_ADDRESS \$COMPUTERNAME" >$PWD/ready
+exec sleep 600
+END
+chmod +x front.sh
+cat >tiers.toml <<'END'
+nodes = [{ name = "a" }]
+client = { resource = "Front", command = "test -s ready", probe = true }
+[[groups]]
+name = "Stack"
+resources = [
+  { name = "IP", type = "IP Address", parameters.Address = "10.5.0.21" },
+  { name = "Cache", type = "Generic Application", depends_on = "[IP]", parameters.CommandLine = "sleep 600" },
+  { name = "Front", type = "Generic Application", depends_on = "[Cache]", parameters.CommandLine = "./front.sh" },
+]
+END
+trap 'cluster down' EXIT
+cluster up tiers.toml --dir lab --port 0 --detach --wait
+grep -x '127[.0-9]* a' ready
+sed -i 's/test -s ready/echo refused; false/' tiers.toml
+cluster apply tiers.toml --wait 3 2>error && exit 1
+grep 'client of Front has not succeeded yet.*refused' error"#;
+
+/// A property list is completed after its buffer has turned out to be too short.
+const UNKNOWN_PROPERTIES_ARE_ADDED_AT_THE_SECOND_TRY: &str = r#"cat >retry.c <<'END'
+#include <assert.h>
+#include <resapi.h>
+static RESUTIL_PROPERTY_ITEM table[] = {{.Name = (LPWSTR)CLUS_TEXT("Port"), .Format = CLUSPROP_FORMAT_DWORD, .Maximum = 9}, {0}};
+int main(void) {
+    HKEY key, root = GetClusterKey(OpenCluster(NULL), KEY_ALL_ACCESS);
+    assert(ClusterRegCreateKey(root, CLUS_TEXT("Retry"), 0, KEY_ALL_ACCESS, NULL, &key, NULL) == 0);
+    assert(ResUtilSetDwordValue(key, CLUS_TEXT("Extra"), 1, NULL) == 0);
+    DWORD list[256], size = 0, needed = 0;
+    assert(ResUtilGetProperties(key, table, list, sizeof list, &size, &needed) == 0 && list[0] == 1);
+    assert(ResUtilAddUnknownProperties(key, table, list, size, &size, &needed) == ERROR_MORE_DATA);
+    assert(ResUtilAddUnknownProperties(key, table, list, needed, &size, &needed) == 0 && list[0] == 2);
+}
+END
+cc retry.c $(pkg-config --cflags --libs wolfden) -o retry
+LD_LIBRARY_PATH=$(pkg-config --variable=libdir wolfden) ./retry"#;
 
 /// The type in the guide to replicated services refuses a replica that is behind. Its health check
 /// is slow, and a manual check waits for the result.
@@ -426,6 +581,61 @@ fn generated_tests_run_the_real_health_check() {
 fn generated_tests_notice_lost_data() {
     let output = Installation::new().run("lossy", TEMPLATES_THAT_LOSE_DATA);
     assert!(output.status.success(), "{}", combined_output(&output));
+}
+
+#[requires(cpp, make)]
+#[test]
+fn generated_tests_stop_at_the_first_failed_start_and_say_why() {
+    Installation::new().run_blocks("late", SERVERS_THAT_CANNOT_START);
+}
+
+#[requires(make)]
+#[test]
+fn tools_report_hidden_mistakes_of_a_project() {
+    Installation::new().run_blocks("hidden", PROJECTS_WITH_HIDDEN_MISTAKES);
+}
+
+#[requires(make)]
+#[test]
+fn server_outside_the_cluster_may_outlive_offline_but_is_watched() {
+    Installation::new().run_blocks("outside", SERVER_OUTSIDE_THE_CLUSTER);
+}
+
+#[test]
+fn up_waits_for_the_client_of_a_second_tier() {
+    Installation::new().run_blocks("tiers", SECOND_TIER_WITH_A_CLIENT);
+}
+
+#[test]
+fn adding_unknown_properties_can_be_retried() {
+    let installation = Installation::new();
+    let lab = installation.start_lab();
+    installation.run_blocks("retry", UNKNOWN_PROPERTIES_ARE_ADDED_AT_THE_SECOND_TRY);
+    lab.shutdown();
+}
+
+/// Runs the guide's commands, and saves each other block as the file that its first comment names.
+#[requires(redis)]
+#[test]
+fn guide_takes_redis_from_a_file_to_a_failover_test() {
+    let guide = read_repo_file("docs/guides/own-program.md");
+    let mut script = "trap 'cluster down || true' EXIT\n".to_owned();
+    for block in guide.split("```").skip(1).step_by(2) {
+        let (language, text) = block.split_once('\n').expect("a block has lines");
+        let comment = text.lines().find_map(|line| line.strip_prefix("# "));
+        match comment.map(|comment| comment.trim_start_matches("Add to ")) {
+            Some(file) if language != "sh" => {
+                script += &format!("cat >>{file} <<'END'\n{text}END\n")
+            }
+            _commands => script += &text.replace("--detach", "--detach --port 0"),
+        }
+    }
+
+    // The guide suggests this mistake.
+    script += "sed -i 's/--appendonly yes//' cluster.toml
+cluster scenario run failover.scenario --real >report && exit 1
+grep 'acknowledged writes are missing' report";
+    Installation::new().run_blocks("own-program", &script);
 }
 
 #[test]

@@ -363,7 +363,7 @@ fn case_that_cannot_run_is_not_counted_as_passed() {
 }
 
 #[test]
-fn disk_is_prepared_once() {
+fn disk_is_prepared_once_and_each_case_gets_its_own() {
     let test_dir = TestDir::new();
     let log = test_dir.path().join("log");
     let script = test_dir.path().join("agent.sh");
@@ -380,7 +380,9 @@ fn disk_is_prepared_once() {
     let output = dll_test(Path::new("clusres.dll"), "Generic Script", &properties, "", &more);
 
     assert!(output.status.success(), "{}", combined_output(&output));
-    assert_eq!(std::fs::read_to_string(log).expect("a log"), "installed\ninitialized\n");
+    // Three cases have "offline" in their names, and each one brings the resource online.
+    let expected = format!("installed\n{}", "initialized\n".repeat(3));
+    assert_eq!(std::fs::read_to_string(log).expect("a log"), expected);
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! `cluster lab`, `cluster stop` and `cluster start`.
 
-use anyhow::{Result, anyhow, ensure};
+use anyhow::{Result, anyhow};
 use wolfden_api::codes::win32::ERROR_IO_PENDING;
 use wolfden_client::rest::Call;
 use wolfden_config::ClientCommand;
@@ -77,7 +77,7 @@ pub(crate) async fn run(session: &Session, verb: Lab) -> Result<()> {
             let response = session.client.lab_client().wait(MAX_WAIT_S).await?;
             session.print(&response, || format_client(response.as_ref()))?;
             let Some(ClientView { group, lost, error, .. }) = response else { return Ok(()) };
-            ensure!(lost == 0, "{group} has lost acknowledged writes");
+            super::lab_client::check_data(session, &group, lost > 0).await?;
             error
                 .map_or(Ok(()), |error| Err(anyhow!("the client's latest request failed: {error}")))
         }

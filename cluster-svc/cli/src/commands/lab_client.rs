@@ -4,19 +4,26 @@
 //! environment.
 
 use std::collections::BTreeSet;
+use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result, bail, ensure};
 use serde::Serialize;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::task::spawn_blocking;
+use tokio::time::timeout;
 use wolfden_config::ClientCommand;
 use wolfden_lab::PropertiesError;
-use wolfden_project::client::Client;
+use wolfden_os::searchable_dirs;
+use wolfden_project::client::{Client, describe_write_while_offline};
+use wolfden_project::shared_computer;
+use wolfden_view::states::ResourceState;
 
 use crate::session::Session;
 
 const INTERVAL: Duration = Duration::from_millis(50);
+/// A cluster that does not answer must not delay the client, which measures the outage.
+const LOOKUP_TIMEOUT: Duration = Duration::from_millis(50);
 
 #[derive(Default, Serialize)]
 #[serde(rename_all = "PascalCase")]
@@ -42,6 +49,11 @@ pub(super) async fn run(session: &Session, command: &ClientCommand) -> Result<()
     let report = |line: &str| if session.json { Ok(()) } else { session.print_text(line) };
     report("The client is running. Cause a failover, and then press Ctrl+C.")?;
 
+    let is_offline = async || {
+        let view = timeout(LOOKUP_TIMEOUT, session.client.resource(resource).into_future()).await;
+        matches!(view, Ok(Ok(view)) if view.state == ResourceState::Offline)
+    };
+    let mut has_written_while_offline = false;
     let mut summary = Summary::default();
     let mut last_answer = Instant::now();
     let mut is_interrupted = false;
@@ -54,6 +66,7 @@ pub(super) async fn run(session: &Session, command: &ClientCommand) -> Result<()
         };
 
         let must_read = is_interrupted || is_last;
+        let was_offline = !has_written_while_offline && !client.is_probe() && is_offline().await;
         let client = client.clone();
         let attempt = spawn_blocking(move || {
             client.request()?;
@@ -62,6 +75,10 @@ pub(super) async fn run(session: &Session, command: &ClientCommand) -> Result<()
         match attempt.await? {
             Ok(lost) => {
                 summary.lost.extend(lost);
+                if was_offline && is_offline().await {
+                    has_written_while_offline = true;
+                    eprintln!("warning: {}", describe_write_while_offline(resource));
+                }
                 if std::mem::take(&mut is_interrupted) {
                     let outage_ms = last_answer.elapsed().as_millis();
                     summary.outages_ms.push(outage_ms);
@@ -85,7 +102,34 @@ pub(super) async fn run(session: &Session, command: &ClientCommand) -> Result<()
             format!("Writes: {} acknowledged, {} lost.", summary.acknowledged, summary.lost.len())
         }
     })?;
-    ensure!(summary.lost.is_empty(), "{resource} has lost acknowledged writes");
+    check_data(session, resource, !summary.lost.is_empty()).await?;
     ensure!(!is_interrupted, "{resource} does not answer, so its last writes were not checked");
+    Ok(())
+}
+
+/// Fails if the role or resource `name` has lost writes, and warns of data that a real failover may
+/// lose.
+pub(super) async fn check_data(session: &Session, name: &str, has_lost: bool) -> Result<()> {
+    let directory = session.client.lab().await.ok().map(|lab| PathBuf::from(lab.directory));
+    let disks = directory.as_deref().map(wolfden_lab::disks_of).unwrap_or_default();
+    let closed = disks.first().and_then(|disk| searchable_dirs::private_ancestor(disk));
+    let advice = closed.map(|folder| {
+        format!(
+            " Other accounts cannot enter {}, so a server that runs under another account cannot \
+             reach its disk. For such a server, start the lab with --dir in a folder that the \
+             account can enter.",
+            folder.display()
+        )
+    });
+
+    if let Some(text) = shared_computer::data_named_after_host(disks) {
+        eprintln!("warning: {text}");
+    }
+    if has_lost {
+        bail!(
+            "{name} has lost acknowledged writes. `cluster events --why` lists the failovers.{}",
+            advice.unwrap_or_default()
+        );
+    }
     Ok(())
 }

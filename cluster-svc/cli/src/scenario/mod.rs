@@ -18,7 +18,7 @@ use anyhow::Result;
 use wolfden_analysis::report::{RunnerKind, ScenarioRun, html, junit, scenarios};
 use wolfden_server::rest::page_text;
 use wolfden_sim::scenario::{self, Failure, Loaders, MAX_SCENARIO_BYTES, Report, Verdict, golden};
-use wolfden_testing::command_line::LibraryOptions;
+use wolfden_testing::command_line::{LibraryOptions, setup_warnings};
 use wolfden_testing::scenario::cluster_loader;
 
 use self::real_processes::{RealOptions, run_real, unsupported_steps};
@@ -62,13 +62,14 @@ fn run_files(options: &Run, is_json: bool, out: &mut dyn Write) -> Result<u8> {
         if is_interrupted {
             break;
         }
-        let (result, kept_dir) = if options.real {
+        let (mut result, kept_dir) = if options.real {
             let run = run_file_real(file, options)?;
             is_interrupted = run.is_interrupted;
             (run.result, run.kept_dir)
         } else {
             (run_file(file, options)?, None)
         };
+        result.report.notes.splice(0..0, setup_warnings(file, &result.text));
 
         let text = if is_json { scenarios::json(&result) } else { scenarios::text(&result) };
         write_text(out, &text)?;
@@ -252,6 +253,9 @@ fn check(files: &[PathBuf], is_json: bool, out: &mut dyn Write) -> Result<u8> {
     for file in files {
         let parsed = read_scenario(file).map_err(|failure| vec![failure]);
         let parsed = parsed.and_then(|text| {
+            for warning in setup_warnings(file, &text) {
+                eprintln!("{warning}");
+            }
             scenario::parse_with(golden::split(&text).0, Some(&cluster_loader(file)))
         });
         let name = file.display().to_string();

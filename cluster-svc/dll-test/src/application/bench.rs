@@ -14,8 +14,8 @@ use wolfden_api::call::{EntryPoint, Status, Timing};
 use wolfden_api::codes::control::CLUSCTL_RESOURCE_SET_PRIVATE_PROPERTIES as SET;
 use wolfden_api::{EntryPointKind, Millis};
 use wolfden_os::lab_clock::Instant;
-use wolfden_project::client::Client;
-use wolfden_verifier::protocol::{Command, Fault, Finding, Signal};
+use wolfden_project::client::{Client, Writes};
+use wolfden_verifier::protocol::{Command, Fault, Finding, Process, Signal};
 use wolfden_verifier::rules::Rule;
 
 use super::judge::{SHORT_LIMIT, STALL_TIMEOUT};
@@ -41,8 +41,10 @@ const LONG_LIMIT: Duration = Duration::from_secs(60);
 /// How often a starting application is searched for a process or a new file.
 const SEARCH_INTERVAL: Duration = Duration::from_micros(200);
 /// How many requests a load makes before the damage, and in a trial without damage.
-const WARM_UP_REQUESTS: u64 = 10;
+const WARM_UP_REQUESTS: u64 = 3;
 const SUSTAINED_REQUESTS: u64 = 60;
+/// How many requests must succeed during a pending Online to show that the server is ready.
+const CONVINCING_REQUESTS: u64 = 10;
 
 /// The test bench: a resource on the first node, which is stopped between trials.
 pub(super) struct Bench<'a> {
@@ -65,6 +67,8 @@ pub(super) struct Bench<'a> {
     /// The properties and files with which the first trial began.
     stored_properties: Vec<(String, u32, Vec<u8>)>,
     backup: Option<Backup>,
+    /// The client of each resource, and the writes that the backup contains.
+    backed_up_writes: Vec<(Client, Writes)>,
 }
 
 pub(super) enum Outcome {
@@ -89,6 +93,8 @@ struct Neighbour {
     harness: Harness,
     id: u128,
     client: Option<Client>,
+    /// Its processes just before the trial stopped the first resource.
+    processes: Option<Vec<Process>>,
 }
 
 /// The unrelated process that stale pid files name. It exits when its input closes.
@@ -106,7 +112,7 @@ fn timing() -> Timing {
 }
 
 impl<'a> Bench<'a> {
-    /// Starts the resource once, to connect its client and to try whether a neighbour can run.
+    /// Starts the resource once, to try whether a neighbour can run beside it.
     pub(super) fn new(
         fixture: &'a mut CaseFixture,
         mut harness: Harness,
@@ -116,7 +122,7 @@ impl<'a> Bench<'a> {
     ) -> Result<Self> {
         harness.arm(Fault::Outside)?;
         harness.online(id)?;
-        let client = fixture.connect_client(&mut harness, id)?;
+        let client = fixture.case_client.get();
 
         // If two resources cannot run side by side, the case "several at once" reports that.
         let mut neighbour = None;
@@ -137,7 +143,16 @@ impl<'a> Bench<'a> {
         harness.terminate(id)?;
         harness.unsolicited_statuses(Duration::ZERO)?;
 
+        // A `--service` keeps running while its files are restored, so it may then lack any write.
+        let has_service = fixture.helper_commands.has_service();
+        let neighbours_client = neighbour.as_ref().and_then(|neighbour| neighbour.client.clone());
+        let backed_up_writes = client.clone().into_iter().chain(neighbours_client).map(|client| {
+            let writes = if has_service { Writes::new() } else { client.record() };
+            (client, writes)
+        });
+
         Ok(Bench {
+            backed_up_writes: backed_up_writes.collect(),
             stored_properties: fixture.registry.parameters(id),
             backup: application.sandbox.back_up(),
             fixture,
@@ -182,6 +197,7 @@ impl<'a> Bench<'a> {
 
         // This also waits for the monitor's last findings.
         let activity = self.harness.activity().ok();
+        self.harness.check_for_flood();
         let outcome = match result {
             Ok(outcome) => outcome,
             Err(error) if error.is::<Skipped>() => return Err(error),
@@ -241,7 +257,8 @@ impl<'a> Bench<'a> {
         self.restore_files()?;
         self.fixture.open_with(&mut self.harness, self.id, timing())?;
         self.harness.unsolicited_statuses(Duration::ZERO)?;
-        self.update_client()
+        self.client = self.fixture.case_client.get();
+        Ok(())
     }
 
     fn perform(&mut self, trial: Trial<'_>) -> Result<Outcome> {
@@ -264,7 +281,6 @@ impl<'a> Bench<'a> {
             neighbour.start().context("for the second resource")?;
         }
         if let Some(client) = &self.client {
-            client.forget_writes();
             self.load = trial.has_load.then(|| Load::start(client));
         }
 
@@ -278,6 +294,7 @@ impl<'a> Bench<'a> {
                 Moment::Failover => self.after_power_failure(incident, 2)?,
             },
         };
+        self.note_neighbours_processes()?;
         self.expect_terminated()?;
         self.load = None;
 
@@ -290,9 +307,15 @@ impl<'a> Bench<'a> {
 
     /// Sets a property. Returns false if the value is a guess with which the service does not work.
     fn apply(&mut self, setting: &Setting) -> Result<bool> {
-        let former_client = self.client.clone();
+        let former_client = self.client.as_ref().map(Client::with_new_record);
         send(&mut self.harness, self.id, SET, &setting.name, &setting.value)?;
-        self.update_client()?;
+        if let Some(client) = &mut self.client {
+            *client = client.with_properties(&self.harness.client_properties(self.id)?);
+            // Any other value may lead to other data.
+            if setting.origin != Origin::Spelling {
+                *client = client.with_new_record();
+            }
+        }
         if setting.origin != Origin::Guess {
             return Ok(true);
         }
@@ -301,7 +324,7 @@ impl<'a> Bench<'a> {
         let load = self.client.as_ref().map(Load::start);
         let request = self.harness.start_call(self.id, EntryPoint::Online);
         self.wait_for_outcome(request, STALL_TIMEOUT)?;
-        let has_served = load.is_some_and(|load| load.successes() >= WARM_UP_REQUESTS);
+        let has_served = load.is_some_and(|load| load.successes() >= CONVINCING_REQUESTS);
         let is_online = self.outcome(request)? == Some(Status::Online);
         if has_served && !is_online {
             self.error(
@@ -326,14 +349,6 @@ impl<'a> Bench<'a> {
         Ok(works)
     }
 
-    fn update_client(&mut self) -> Result<()> {
-        if let Some(client) = &mut self.client {
-            *client = client
-                .with_properties(&self.fixture.client_properties(&mut self.harness, self.id)?);
-        }
-        Ok(())
-    }
-
     fn start(&mut self) -> Result<()> {
         self.harness.online(self.id)?;
         self.expect_service(WARM_UP_REQUESTS)
@@ -345,6 +360,7 @@ impl<'a> Bench<'a> {
         self.expect_service(SUSTAINED_REQUESTS)?;
         self.harness.expect_alive(self.id, "although nothing was done to it")?;
 
+        self.note_neighbours_processes()?;
         self.harness.offline(self.id)?;
         self.harness.expect_stopped("Offline is over").map(drop)
     }
@@ -469,6 +485,22 @@ impl<'a> Bench<'a> {
         Ok(true)
     }
 
+    /// Kills the `--service`, which IsAlive must notice if the client does. The service is not
+    /// started again, so this is the last trial of its case.
+    pub(super) fn expect_dead_service_noticed(&mut self) -> Result<()> {
+        let incident =
+            Incident { moment: Moment::Online, damage: Damage::Killed, target: Target::Service };
+        self.harness.arm(Fault::Outside)?;
+        self.start()?;
+
+        self.fixture.evidence.lock().circumstance = Some(incident.to_string());
+        self.inflict(incident)?;
+        self.expect_true_health(incident)?;
+        self.expect_terminated()?;
+        self.fixture.evidence.lock().circumstance = None;
+        Ok(())
+    }
+
     fn expect_no_leak_on_failure(&mut self, incident: Incident<'_>) -> Result<()> {
         self.expect_terminated()?;
         if self.fixture.evidence.has_lasting_error() {
@@ -589,6 +621,11 @@ impl<'a> Bench<'a> {
         let command = match incident.target {
             Target::Whole => Command::Signal(signal),
             Target::Sockets => Command::BreakListeners,
+            Target::Service => {
+                self.fixture.helper_commands.kill();
+                self.fixture.case_client.abandon();
+                return Ok(true);
+            }
             Target::Process(process) => match process.find(&before) {
                 Some(pid) => Command::SignalProcess(pid, signal),
                 None => return Ok(false),
@@ -631,6 +668,16 @@ impl<'a> Bench<'a> {
         result.with_context(|| format!("the test cannot change {}", file.path.display()))
     }
 
+    /// Called just before a stop, so that a helper that exits by itself is not blamed on the stop.
+    fn note_neighbours_processes(&mut self) -> Result<()> {
+        if let Some(neighbour) = &mut self.neighbour
+            && neighbour.processes.is_none()
+        {
+            neighbour.processes = Some(neighbour.harness.processes()?);
+        }
+        Ok(())
+    }
+
     /// Rule 4 of `judge`. Stops the neighbour.
     fn expect_others_unharmed(&mut self, trial: Trial<'_>) -> Result<()> {
         let has_called_offline =
@@ -641,11 +688,17 @@ impl<'a> Bench<'a> {
         if self.bystander.0.try_wait()?.is_some() {
             self.error(Rule::Bystander, call, "the unrelated process is killed")?;
         }
-        if trial.has_neighbour
-            && let Some(neighbour) = &mut self.neighbour
-            && let Err(error) = neighbour.check_and_stop()
-        {
+        let Some(neighbour) = self.neighbour.as_mut().filter(|_| trial.has_neighbour) else {
+            return Ok(());
+        };
+
+        let lost_process = neighbour.lost_process(self.application)?;
+        if let Err(error) = neighbour.check_and_stop() {
             self.error(Rule::Bystander, call, &format!("the second resource is harmed: {error}"))?;
+        } else if let Some(name) = lost_process {
+            // Only the author knows whether that process is essential.
+            let text = format!("{call} also stops a {name} process of the second resource");
+            self.warning(Rule::Bystander, call, &text)?;
         }
         Ok(())
     }
@@ -666,8 +719,8 @@ impl<'a> Bench<'a> {
 
     fn restore_files(&self) -> Result<()> {
         let Some(backup) = &self.backup else { return Ok(()) };
-        if let Some(client) = &self.client {
-            client.forget_writes();
+        for (client, writes) in &self.backed_up_writes {
+            client.restore_record(writes);
         }
         self.application
             .sandbox
@@ -702,17 +755,30 @@ impl Neighbour {
         harness.online(id)?;
         harness.expect_alive(id, "right after Online")?;
 
-        let client = fixture.connect_client(&mut harness, id)?;
+        let command = fixture.client.as_ref();
+        let client = command.map(|command| harness.connect_client(command, id)).transpose()?;
         harness.call_and_wait(id, EntryPoint::Offline)?;
         harness.terminate(id)?;
-        Ok(Neighbour { harness, id, client })
+        Ok(Neighbour { harness, id, client, processes: None })
     }
 
     fn start(&mut self) -> Result<()> {
         self.harness.online(self.id)?;
-        let Some(client) = &self.client else { return Ok(()) };
-        client.forget_writes();
-        Ok(patiently(|| client.request())?)
+        self.processes = None;
+        Ok(())
+    }
+
+    /// The name of one of the application's lasting processes, if it has gone and not come back.
+    fn lost_process<'a>(&mut self, application: &'a Application) -> Result<Option<&'a str>> {
+        let before = self.processes.take().unwrap_or_default();
+        let mut lost = None;
+        self.harness.wait_until(STOP_TIMEOUT, |harness| {
+            let now = harness.processes()?;
+            let mut processes = application.processes.iter();
+            lost = processes.find(|one| one.find(&before).is_some() && one.find(&now).is_none());
+            Ok(lost.is_none())
+        })?;
+        Ok(lost.map(|process| process.name.as_str()))
     }
 
     fn check_and_stop(&mut self) -> Result<()> {

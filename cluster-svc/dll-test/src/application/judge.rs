@@ -22,6 +22,7 @@ use wolfden_verifier::protocol::{Finding, Kind, Stack};
 use wolfden_verifier::rules::{Rule, Severity};
 
 use super::bench::{Bench, SHORT_DELAY};
+use super::load::Load;
 use super::survey::listens;
 use super::trial::{Damage, Incident, Target};
 use crate::fixture::patiently;
@@ -75,13 +76,12 @@ impl Bench<'_> {
         patiently(|| client.request()).context("the client fails after Online")?;
 
         let deadline = Instant::now() + TIME_PER_REQUEST * u32::try_from(requests)?;
-        while self.load.as_ref().is_some_and(|load| load.successes() < requests)
-            && Instant::now() < deadline
-        {
-            if self.is_alive()? != Some(true) {
-                break;
-            }
-            self.harness.pause(POLL_PAUSE)?;
+        let is_done = |load: &Option<Load>| {
+            load.as_ref().is_none_or(|load| load.successes() >= requests)
+                || Instant::now() >= deadline
+        };
+        while !is_done(&self.load) && self.is_alive()? == Some(true) {
+            self.harness.wait_until(POLL_PAUSE, |_| Ok(is_done(&self.load)))?;
         }
 
         if self.is_alive()? != Some(true) {

@@ -28,6 +28,7 @@ use wolfden_verifier::rules::{Rule, Severity};
 use self::bench::{Bench, Failure, Outcome};
 use self::survey::Application;
 use self::trial::{Moment, Trial};
+use super::findings::acceptance;
 use super::fixture::CaseFixture;
 use super::{Case, CaseResult, Skipped};
 
@@ -82,7 +83,9 @@ fn run(fixture: &mut CaseFixture, moment: Option<Moment>) -> CaseResult {
     let application = Application::survey(fixture, &mut harness, id)?;
     let has_client = fixture.client.is_some();
     let incidents = moment.map(|moment| trial::incidents(&application, moment, has_client));
-    if incidents.as_ref().is_some_and(Vec::is_empty) {
+    let kills_service =
+        moment == Some(Moment::Online) && has_client && fixture.helper_commands.has_service();
+    if incidents.as_ref().is_some_and(Vec::is_empty) && !kills_service {
         fixture.close(harness, id)?;
         let reason = if moment == Some(Moment::Online) {
             "IsAlive was not tested: there is no process or socket, and no file in {dir}, {disk} \
@@ -96,13 +99,18 @@ fn run(fixture: &mut CaseFixture, moment: Option<Moment>) -> CaseResult {
     // A power failure would stop the neighbour too.
     let wants_neighbour = !application.is_files_only() && !moment.is_some_and(Moment::cuts_power);
     let mut bench = Bench::new(fixture, harness, id, &application, wants_neighbour)?;
-    let settings = settings::alternatives(bench.fixture, &mut bench.harness, id)?;
+    let mut settings = settings::alternatives(bench.fixture, &mut bench.harness, id)?;
+    settings.retain(|setting| !bench.fixture.wrong_guesses.contains(&setting.to_string()));
     let trials = match &incidents {
         Some(incidents) => trial::with_damage(bench.fixture, incidents, bench.busy(), &settings),
         None => trial::without_damage(bench.busy(), &settings),
     };
 
-    let completed = run_trials(&mut bench, &trials)?;
+    let mut completed = run_trials(&mut bench, &trials)?;
+    if kills_service && !bench.fixture.evidence.has_lasting_error() {
+        bench.expect_dead_service_noticed()?;
+        completed += 1;
+    }
     if moment == Some(Moment::Failover) && !bench.fixture.evidence.has_lasting_error() {
         bench.expect_data_on_shared_storage()?;
     }
@@ -141,7 +149,10 @@ fn run_trials(bench: &mut Bench<'_>, trials: &[Trial<'_>]) -> Result<usize> {
                 "not tried: {}",
                 Trial { incident: trial.incident, ..Trial::default() }
             )),
-            Outcome::WrongGuess => guessed_wrongly.extend(property),
+            Outcome::WrongGuess => {
+                guessed_wrongly.extend(property);
+                bench.fixture.wrong_guesses.extend(trial.setting.map(ToString::to_string));
+            }
             Outcome::Failed(failure) => {
                 completed += 1;
                 report_failure(bench, trial, failure)?;
@@ -190,8 +201,15 @@ fn report_failure(bench: &mut Bench<'_>, mut trial: Trial<'_>, mut failure: Fail
         return Ok(());
     }
 
-    evidence.findings.push((failure.finding, None));
-    evidence.findings.extend(failure.later_findings.into_iter().map(|finding| (finding, None)));
+    // The case continues after an accepted finding, so that it cannot hide another one.
+    let mut findings = vec![failure.finding];
+    findings.extend(failure.later_findings);
+    if findings.iter().all(|finding| acceptance(&bench.fixture.accepted, finding).is_some()) {
+        evidence.accepted.extend(findings);
+        return Ok(());
+    }
+
+    evidence.findings.extend(findings.into_iter().map(|finding| (finding, None)));
     evidence.log_tail = failure.log_tail;
     bail!("stopped at the first error")
 }

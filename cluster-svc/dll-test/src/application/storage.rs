@@ -23,7 +23,10 @@ impl Bench<'_> {
     pub(super) fn expect_data_on_shared_storage(&mut self) -> Result<()> {
         // A `--service` stands for a server on another computer, or for one that replicates.
         let client = self.client.clone().filter(|client| !client.is_probe());
-        let Some(client) = client.filter(|_| !self.fixture.has_service) else { return Ok(()) };
+        let has_service = self.fixture.helper_commands.has_service();
+        let Some(client) = client.filter(|_| !has_service) else { return Ok(()) };
+        // This record gets only the write that is undone.
+        let client = client.with_new_record();
         let Some(backup) = self.application.sandbox.back_up() else {
             self.fixture.evidence.note_gap("the disk is too full to check that the data is on it");
             return Ok(());
@@ -32,7 +35,6 @@ impl Bench<'_> {
         let keys = self.fixture.registry.save_keys(self.id);
         self.harness.online(self.id)?;
         let began = std::time::SystemTime::now();
-        client.forget_writes();
         patiently(|| client.request()).context("the client fails after Online")?;
         let open_files = self.open_files_elsewhere()?;
         self.harness.offline(self.id)?;
@@ -47,7 +49,6 @@ impl Bench<'_> {
         let lost = patiently(|| client.lost_writes()).context("the client fails after Online")?;
         other_node.offline(self.id)?;
         self.fixture.close(other_node, self.id)?;
-        client.forget_writes();
         if !lost.is_empty() {
             return Ok(());
         }

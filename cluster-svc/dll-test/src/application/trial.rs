@@ -60,6 +60,8 @@ pub(super) enum Target<'a> {
     Process(&'a AppProcess),
     /// The sockets on which the library itself listens.
     Sockets,
+    /// The command of `--service`.
+    Service,
     File(&'a AppFile),
 }
 
@@ -165,7 +167,7 @@ pub(super) fn incidents(
 
     incidents.retain(|incident| match incident.target {
         Target::File(file) => incident.damage != Damage::Empty || file.has_content,
-        Target::Whole | Target::Process(_) | Target::Sockets => true,
+        Target::Whole | Target::Process(_) | Target::Sockets | Target::Service => true,
     });
     incidents
 }
@@ -222,6 +224,7 @@ impl fmt::Display for Incident<'_> {
                 format!("{name} process number {}", position + 1)
             }
             Target::Sockets => "the listening socket".to_owned(),
+            Target::Service => "the server of --service".to_owned(),
             Target::File(file) => {
                 format!("the file {}", file.path.file_name().unwrap_or_default().display())
             }

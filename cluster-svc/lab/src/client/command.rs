@@ -11,7 +11,9 @@ use wolfden_api::rpc::Kind;
 use wolfden_client::rest;
 use wolfden_config::ClientCommand;
 use wolfden_node::clock::Clock;
-use wolfden_project::client::{ADDRESS_VARIABLE, Client, ClientError, Properties};
+use wolfden_project::client::{
+    ADDRESS_VARIABLE, Client, ClientError, Properties, describe_write_while_offline,
+};
 use wolfden_view::lab_client::ClientKind;
 use wolfden_view::states::ResourceState;
 
@@ -41,6 +43,10 @@ struct Session {
     read_due_at: Instant,
     /// The node that owned the resource at the latest lookup.
     owner: String,
+    /// The resource was offline at the latest lookup.
+    is_offline: bool,
+    /// The lab has warned of a write that was acknowledged while the resource was offline.
+    has_warned: bool,
     lost: BTreeSet<u64>,
     /// Why the latest read failed.
     read_error: Option<String>,
@@ -65,6 +71,11 @@ pub(crate) async fn run(lab: Weak<LabState>, slot: ClientSlot) {
                 session.read_due_at = Instant::now();
             }
             let result = session.request(&lab).await;
+            let first = match &result {
+                Err(error) if session.client.is_none() => Err(error.to_string()),
+                Ok(_) | Err(_) => Ok(()),
+            };
+            lab.state().first_request = Some((session.command.clone(), first));
             session.record(result);
             pause = Duration::from_millis(INTERVAL_MS.into());
         }
@@ -96,6 +107,8 @@ impl Session {
             properties_due_at: Instant::now(),
             read_due_at: Instant::now(),
             owner: String::new(),
+            is_offline: false,
+            has_warned: false,
             lost: BTreeSet::new(),
             read_error: None,
         }
@@ -118,6 +131,9 @@ impl Session {
         let writer = client.with_properties(&properties);
         let reader = writer.clone();
         blocking(move || writer.request()).await?;
+        if self.is_offline && !self.command.probe {
+            self.warn_if_still_offline(lab).await;
+        }
 
         let began = Instant::now();
         if began < self.read_due_at {
@@ -132,11 +148,24 @@ impl Session {
         Ok(true)
     }
 
+    /// A write has succeeded although the resource was offline just before. A lab cannot tell who has
+    /// started the server, so that is only a warning.
+    async fn warn_if_still_offline(&mut self, lab: &LabState) {
+        self.look_up(lab).await;
+        if self.is_offline && !std::mem::replace(&mut self.has_warned, true) {
+            let text = describe_write_while_offline(&self.command.resource);
+            lab.emit_warning(text, None);
+        }
+    }
+
     /// Keeps the previous owner and properties if no node responds in time.
     async fn look_up(&mut self, lab: &LabState) {
         let name = &self.command.resource;
-        if let Ok(Ok(resource)) =
-            timeout(LOOKUP_TIMEOUT, lab.rest.resource(name).into_future()).await
+        let resource = timeout(LOOKUP_TIMEOUT, lab.rest.resource(name).into_future()).await;
+        let resource = resource.ok().and_then(Result::ok);
+        self.is_offline =
+            resource.as_ref().is_some_and(|view| view.state == ResourceState::Offline);
+        if let Some(resource) = resource
             && resource.owner_node != self.owner
         {
             self.owner = resource.owner_node;

@@ -2,20 +2,23 @@
 //!
 //! [`wolfden_view::wait`] decides when those have finished. The lab collects what only it knows,
 //! which is the nodes' processes and the active faults, and sends that to the node with the newest
-//! state.
+//! state. After a file has been applied, the lab also waits for the file's client.
 
 use std::time::Duration;
 
 use futures_util::future::join_all;
 use tokio::time::Instant;
 use wolfden_api::Time;
+use wolfden_config::ClientCommand;
 use wolfden_node::lab_endpoints::{STATUS_PATH, SURVEY_PATH, SurveyRequest, SurveyResponse};
 use wolfden_sim::fault::Fault;
+use wolfden_view::states::ResourceState;
 use wolfden_view::wait::{
     Baseline, Goal, Machine, NodeStatus, Progress, QuietPeriod, Service, Wait,
 };
 
 use super::paths;
+use crate::folder::client_file;
 use crate::state::LabState;
 use crate::state::node::ServiceProcess;
 
@@ -51,18 +54,42 @@ pub(crate) async fn finish(lab: &LabState, wait: &Wait, limit: Duration) -> Prog
     let _subscription = lab.changed();
     let deadline = Instant::now() + limit;
     loop {
-        let progress = match survey(lab, wait).await {
+        let mut progress = match survey(lab, wait).await {
             Some(response) => response.progress,
             None => {
                 let waiting_for = vec!["the node with the newest state is not responding".into()];
                 Progress { waiting_for, ..Progress::default() }
             }
         };
+        let has_started = progress.waiting_for.is_empty() && progress.failure.is_none();
+        if has_started && let Some(command) = awaited_client(lab, wait) {
+            progress.waiting_for.extend(describe_pending_client(lab, command).await);
+        }
         if progress.waiting_for.is_empty() || Instant::now() >= deadline {
             return progress;
         }
         tokio::time::sleep(POLL_INTERVAL).await;
     }
+}
+
+/// The client that must succeed before `wait` is over. A program is online as soon as it runs, so
+/// only the file's client shows that it is ready.
+pub(crate) fn awaited_client(lab: &LabState, wait: &Wait) -> Option<ClientCommand> {
+    if wait.goal == Goal::NoFailure { client_file::load(&lab.directory) } else { None }
+}
+
+/// `None` once a request has succeeded, or if the client's resource is offline.
+async fn describe_pending_client(lab: &LabState, command: ClientCommand) -> Option<String> {
+    let first_request = lab.state().first_request.clone();
+    let reason = match first_request.filter(|(known, _)| *known == command) {
+        Some((_, Ok(()))) => return None,
+        Some((_, Err(error))) => format!(": {error}"),
+        None => String::new(),
+    };
+
+    let resource = lab.rest.resource(&command.resource).await.ok()?;
+    let is_stopped = resource.state == ResourceState::Offline;
+    (!is_stopped).then(|| format!("the client of {} has not succeeded yet{reason}", resource.name))
 }
 
 /// The nodes count their timeouts on the lab's clock, which pauses on a busy computer.

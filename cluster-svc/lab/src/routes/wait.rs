@@ -124,7 +124,8 @@ fn lab_wait(lab: &LabState, query: &SettledQuery) -> Option<Wait> {
     }
 }
 
-/// `POST /settled`. The lab continues its own waits, and a node continues the others.
+/// `POST /settled`. The lab continues its own waits and those for its client, and a node continues
+/// the others.
 pub(crate) async fn continue_wait(
     State(lab): State<Arc<LabState>>,
     limit: WaitLimit,
@@ -133,7 +134,7 @@ pub(crate) async fn continue_wait(
 ) -> Response {
     let request = parse_json_body::<ContinueWait>(&body).ok();
     match request.and_then(|request| Wait::from_token(&request.wait_token).ok()) {
-        Some(wait) if wait.fault.is_some() => {
+        Some(wait) if wait.fault.is_some() || settling::awaited_client(&lab, &wait).is_some() => {
             Json(limit.finish(&lab, &wait, Accepted::done_at(0)).await).into_response()
         }
         Some(_) | None => proxy::forward(State(lab), Request::from_parts(parts, body.into())).await,

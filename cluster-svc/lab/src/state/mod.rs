@@ -122,6 +122,9 @@ pub(crate) struct MutableState {
     next_event: u64,
     /// The running library check, if any.
     pub(crate) checker: Option<CheckProcess>,
+    /// The client of the lab's file, and whether one of its requests has succeeded. The error is that
+    /// of the latest request.
+    pub(crate) first_request: Option<(wolfden_config::ClientCommand, Result<(), String>)>,
     /// The lab is shutting down: nothing is restarted.
     pub(crate) is_stopping: bool,
     /// The name that the nodes last reported.

@@ -49,9 +49,6 @@ pub fn text(run: &ScenarioRun) -> String {
     {
         text += "    the file's resources are only simulated; `cluster scenario run --real` runs them\n";
     }
-    if report.verdict == Verdict::Passed && run.runner == RunnerKind::Libraries {
-        text += "    resources without a native library are only simulated, and get no client\n";
-    }
     if report.verdict == Verdict::Passed
         && let Ok(script) = parse(script_text)
     {
@@ -79,6 +76,9 @@ pub fn text(run: &ScenarioRun) -> String {
     for line in report.diff.iter().flat_map(|d| d.lines()) {
         let _ = writeln!(text, "    {line}");
     }
+    for note in &report.notes {
+        let _ = writeln!(text, "    {note}");
+    }
     text
 }
 
@@ -102,7 +102,8 @@ pub fn summary(verdicts: &[Verdict]) -> String {
     format!("{} passed, {} failed{unreadable}\n", count(Verdict::Passed), count(Verdict::Failed))
 }
 
-/// One object on one line: file, stage, verdict, updated, description, failures, difference, log.
+/// One object on one line: file, stage, verdict, updated, description, failures, notes,
+/// difference, log.
 #[must_use]
 pub fn json(run: &ScenarioRun) -> String {
     let report = &run.report;
@@ -121,6 +122,7 @@ pub fn json(run: &ScenarioRun) -> String {
         "Updated": run.updated,
         "Description": description,
         "Failures": failures,
+        "Notes": report.notes,
         "Difference": report.diff,
         "Log": report.log,
     });

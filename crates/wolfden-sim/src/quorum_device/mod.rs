@@ -102,11 +102,15 @@ impl Device {
         }
     }
 
-    /// An empty device for a cluster resource, with the timing from its private properties. The
-    /// default is lab timing if the cluster uses lab heartbeats, and Windows timing otherwise.
+    /// An empty device for a cluster resource, with the timing from its private properties. Without
+    /// them, a built-in type has Windows timing, as its real library does. Any other type has lab
+    /// timing if the cluster uses lab heartbeats.
     #[must_use]
     pub fn for_resource(state: &ClusterState, resource: Guid, kind: Witness) -> Device {
-        let is_lab = state.config.same_subnet.delay.to_u32() == LAB_HEARTBEAT_DELAY_MS;
+        let type_name = state.resources.get(&resource).map(|found| &found.config.type_name);
+        let is_built_in = type_name.is_some_and(|name| built_in_types::find(name).is_some());
+        let has_lab_heartbeats = state.config.same_subnet.delay.to_u32() == LAB_HEARTBEAT_DELAY_MS;
+        let is_lab = has_lab_heartbeats && !is_built_in;
         let timing = Device::configured_timing(state, resource, kind);
         Device::new(kind, timing.unwrap_or(Device::default_timing(kind, is_lab)))
     }

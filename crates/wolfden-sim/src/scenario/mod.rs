@@ -22,6 +22,7 @@
 //! | `parse`, `tokens`, `syntax_error` | parsing it |
 //! | `runner` | running it, on any [`Runner`] |
 //! | `transcript`, [`log_entry`] | its log |
+//! | `setup_failure` | a resource with real code that fails before `begin` |
 //! | `sim_runner` | the simulated runner: actions and conditions |
 //! | `testbed_runner` | the runner for a witness that is used `by hand` |
 //! | [`split_brain`] | how long a group ran twice after a forced quorum |
@@ -32,6 +33,7 @@ pub mod log_entry;
 mod parse;
 mod runner;
 pub mod script;
+mod setup_failure;
 mod sim_runner;
 pub mod split_brain;
 mod syntax_error;
@@ -45,6 +47,7 @@ pub use parse::{
     parse, parse_line, parse_steps, parse_with, syntax_lines,
 };
 pub use runner::{Runner, run_script};
+pub use setup_failure::SetupFailure;
 pub use sim_runner::error::{Mismatch, SimError};
 pub use sim_runner::{CapturedNotice, SimRunner};
 pub use tokens::{parse_duration, quote_name, split_words, strip_comment};
@@ -123,7 +126,9 @@ pub struct Report {
     pub history: Option<RunHistory>,
     /// Instead of a history, if the witness is used `by hand`.
     pub sequence: Option<Sequence>,
-    /// The actions and notices since `begin`.
+    /// Lines that qualify the verdict, such as a warning or what was only simulated.
+    pub notes: Vec<String>,
+    /// The actions and notices since `begin`, or those of the setup if that has failed.
     pub entries: Vec<Entry>,
     /// The entries as lines; [`golden::with_log`] puts them into the file.
     pub log: Vec<String>,
@@ -154,6 +159,7 @@ impl Report {
             verdict: Verdict::Unreadable,
             history: None,
             sequence: None,
+            notes: Vec::new(),
             entries,
             log,
             failures,
@@ -171,6 +177,7 @@ impl Report {
             verdict,
             history: runner.run_history(),
             sequence: None,
+            notes: Vec::new(),
             entries,
             log,
             failures,

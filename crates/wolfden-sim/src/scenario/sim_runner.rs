@@ -359,6 +359,11 @@ impl SimRunner {
         self.last_wait.as_ref()
     }
 
+    /// The log so far.
+    pub fn transcript_mut(&mut self) -> &mut Transcript {
+        &mut self.transcript
+    }
+
     /// Starts collecting nodes' notices.
     pub fn capture_notices(&mut self) {
         self.captured_notices = Some(Vec::new());
@@ -790,6 +795,9 @@ impl SimRunner {
         let Some(world) = &self.world else { return Ok(()) };
         if let Some(violation) = &self.violation {
             return Err(SimError::Violated(violation.clone()));
+        }
+        if let Some(failure) = self.transcript.setup_failure() {
+            return Err(SimError::FailedInSetup(failure.clone()));
         }
         world.custom_witness_result().map_err(Clone::clone)?;
         if world.output().steps > MAX_STEPS {

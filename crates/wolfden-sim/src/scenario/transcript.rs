@@ -10,7 +10,8 @@ use wolfden_engine::{ArbitrationStep, Notice, NoticePosition};
 use wolfden_view::operational_log::{self, CurrentResource, Source};
 
 use super::log_entry::{Entry, EntryKind, NoticeEntry};
-use super::script::Condition;
+use super::script::{Condition, Script};
+use super::setup_failure::{InjectedFailures, SetupFailure};
 use super::split_brain::{SplitBrain, SplitGroups};
 use crate::world::settle::LastActivity;
 
@@ -25,6 +26,11 @@ pub struct Transcript {
     split_brain: SplitBrain,
     entries: Vec<Entry>,
     last_activity: LastActivity,
+    /// The time of the first entry. Until `begin`, times count from it.
+    first_at: Option<Time>,
+    /// `None` if resources may fail during the setup.
+    injected_in_setup: Option<InjectedFailures>,
+    setup_failure: Option<SetupFailure>,
 }
 
 impl Transcript {
@@ -33,6 +39,17 @@ impl Transcript {
         self.started_at = Some(now);
         self.entries.clear();
         self.last_activity.at = now;
+    }
+
+    /// From now on, looks for a [`SetupFailure`] that `script` has not injected.
+    pub fn watch_setup(&mut self, script: &Script) {
+        self.injected_in_setup = Some(InjectedFailures::in_setup_of(script));
+    }
+
+    /// Always `None` without [`Transcript::watch_setup`].
+    #[must_use]
+    pub fn setup_failure(&self) -> Option<&SetupFailure> {
+        self.setup_failure.as_ref()
     }
 
     /// When `begin` was reached.
@@ -190,13 +207,20 @@ impl Transcript {
         if self.started_at.is_some_and(|start| at < start) {
             return;
         }
+        if self.started_at.is_none()
+            && self.setup_failure.is_none()
+            && let Some(injected) = &self.injected_in_setup
+        {
+            self.setup_failure = injected.unexpected_in(&notice);
+        }
         self.insert(at, EntryKind::Notice(notice), reasons);
     }
 
     fn insert(&mut self, at: Time, kind: EntryKind, reasons: Vec<String>) {
         let step = if let EntryKind::Notice(notice) = &kind { notice.step } else { None };
         self.last_activity.record(at, step);
-        let at_ms = at.since(self.started_at.unwrap_or(at)).0;
+        let first_at = *self.first_at.get_or_insert(at);
+        let at_ms = at.since(self.started_at.unwrap_or(first_at)).0;
         let index = self.entries.partition_point(|entry| entry.at_ms <= at_ms);
         self.entries.insert(index, Entry { at_ms, kind, reasons });
     }

@@ -8,8 +8,8 @@ use std::process::ExitCode;
 use std::time::Instant;
 
 use clap::Parser;
-use wolfden_testing::command_line::{LibraryOptions, LibraryScenario};
-use wolfden_testing::scenario::Verdict;
+use wolfden_testing::command_line::{LibraryOptions, LibraryScenario, setup_warnings};
+use wolfden_testing::scenario::{Report, Verdict};
 
 /// Run scenarios against a library's resource types in a simulated cluster.
 #[derive(Parser)]
@@ -43,23 +43,32 @@ fn main() -> ExitCode {
             Err(error) => return file_error(&error),
         };
 
-        let mut seeds = options.libraries.storm_seeds().into_iter();
-        let has_passed = seeds.all(|seed| run_file(&options, &scenario, file, &text, seed));
-        if !has_passed {
-            code = ExitCode::FAILURE;
+        // Each storm would repeat the notes, so they are printed once, after the last one.
+        let mut notes = setup_warnings(file, &text);
+        for seed in options.libraries.storm_seeds() {
+            let report = run_file(&options, &scenario, file, &text, seed);
+            notes.retain(|note| !report.notes.contains(note));
+            notes.extend(report.notes);
+            if report.verdict != Verdict::Passed {
+                code = ExitCode::FAILURE;
+                break;
+            }
+        }
+        for note in notes {
+            println!("        {note}");
         }
     }
     code
 }
 
-/// Runs a scenario, and prints the outcome. Returns whether it has passed.
+/// Runs a scenario, and prints the outcome.
 fn run_file(
     options: &Options,
     scenario: &LibraryScenario,
     file: &Path,
     text: &str,
     storm_seed: Option<u64>,
-) -> bool {
+) -> Report {
     let started_at = Instant::now();
     let report = scenario.run(text, storm_seed, false);
 
@@ -71,17 +80,11 @@ fn run_file(
     let has_passed = report.verdict == Verdict::Passed;
     if has_passed {
         println!("ok      {name} ({} ms)", started_at.elapsed().as_millis());
-        if scenario.types.is_empty() {
-            println!("        no library was run; all resources were simulated");
-        }
-        if let Some(resource) = &scenario.unchecked_resource {
-            println!("        the client was not run, because '{resource}' is only simulated");
-        }
     } else {
         for failure in &report.failures {
             println!("FAILED  {name}, {failure}");
         }
-        println!("{}\nWhat happened:", report.diff.unwrap_or_default());
+        println!("{}\nWhat happened:", report.diff.as_deref().unwrap_or_default());
     }
 
     if options.print_log || !has_passed {
@@ -89,7 +92,7 @@ fn run_file(
             println!("{line}");
         }
     }
-    has_passed
+    report
 }
 
 fn file_error(error: &impl Display) -> ExitCode {

@@ -12,11 +12,13 @@
 //! | file | what it holds |
 //! |---|---|
 //! | `entry` | how the test program becomes a monitor |
+//! | `output` | what it prints |
 //! | `protocol` | the messages |
 //! | `server` | the monitor's side |
 //! | `process_tree` | killing it with all that it has started |
 
 pub(crate) mod entry;
+pub(crate) mod output;
 mod process_tree;
 pub(crate) mod protocol;
 mod server;
@@ -34,9 +36,11 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use resmon::protocol::{FRAMES, ToMonitor};
 use rustix::process::Pid;
+use wolfden_api::names;
 use wolfden_os::node_folders::NodeFolders;
 use wolfden_os::node_paths::NodePaths;
 
+use self::output::MonitorOutput;
 use self::protocol::{Input, Report, Request, Setup};
 
 /// How long a library's Startup may take in [`check_library`].
@@ -76,10 +80,12 @@ impl MonitorProcess {
         setup: &Setup,
         serial: u64,
         reports: Sender<(u64, Option<Report>)>,
+        output: &MonitorOutput,
     ) -> MonitorProcess {
         let mut command = monitor_command();
+        output.attach(&mut command);
         command
-            .env("WOLFDEN_NODE", &setup.node)
+            .envs(names::node_variables(&setup.node))
             .env("WOLFDEN_RUN_DIR", &setup.node_dir)
             .env("WOLFDEN_SHARED_DIR", &setup.shared_dir)
             .env(resapi::ffi::PROGRAM_PATH_VARIABLE, std::env::current_dir().unwrap_or_default())

@@ -9,7 +9,7 @@ export function shownStatus(): LiveStatus {
     HasQuorum: !cluster.quorumLost,
     HasSplitBrain: cluster.history?.Headlines.at(-1)?.SplitBrain === true,
     Nodes: cluster.nodes.map((node) => [node.Name, node.State]),
-    Resources: cluster.resources.map((resource) => [resource.Name, resource.State]),
+    Resources: cluster.resources.map(({ Name, State, LastError }) => ({ Name, State, LastError })),
   };
 }
 

@@ -20,7 +20,7 @@ export interface LiveStatus {
   HasQuorum: boolean;
   HasSplitBrain: boolean;
   Nodes: [string, string][];
-  Resources: [string, string][];
+  Resources: { Name: string; State: string; LastError?: string | null }[];
 }
 
 /** The text of a finding. That of a simulated fault begins with a scenario line in lower case. */

@@ -110,7 +110,11 @@ async fn read_status(session: &Session, copy: &mut ClusterCopy) -> Result<Status
             .resources()
             .await?
             .into_iter()
-            .map(|resource| (resource.name, resource.state))
+            .map(|resource| wolfden_analysis::validation::ResourceStatus {
+                name: resource.name,
+                state: resource.state,
+                last_error: resource.last_error,
+            })
             .collect(),
     })
 }

@@ -5,6 +5,7 @@ use std::time::Duration;
 use anyhow::{Result, anyhow, bail};
 use stand_in::behaviour;
 use wolfden_engine::state::InterfaceState;
+use wolfden_node::monitors::MONITOR_OUTPUT_PREFIX;
 use wolfden_sim::scenario::Mismatch;
 use wolfden_sim::scenario::script::Condition;
 use wolfden_view::ChangeView;
@@ -17,17 +18,35 @@ use super::unsupported_steps::NO_OUTAGES;
 use super::{EVENT_DELAY, POLL_INTERVAL, ScenarioCluster};
 use crate::error::{PathContext, error_text};
 
+/// How much of a node's log is searched for the output of a program that has failed.
+const SEARCHED_LOG_LINES: u32 = 500;
+
 impl ScenarioCluster {
     /// Waits until a condition holds.
     pub(super) async fn wait(&self, condition: &Condition, timeout: Duration) -> Result<()> {
         let started = self.lab_time();
         loop {
-            let Err(actual) = self.check_condition(condition).await else { return Ok(()) };
+            let result = self.check_condition(condition).await;
+            self.check_setup().await?;
+            let Err(actual) = result else { return Ok(()) };
             if self.lab_time() - started >= timeout {
                 bail!("not within {} ms; {}", timeout.as_millis(), error_text(&actual));
             }
             tokio::time::sleep(POLL_INTERVAL).await;
         }
+    }
+
+    /// Fails if a resource has failed during the setup.
+    async fn check_setup(&self) -> Result<()> {
+        let failure = self.listener.with_transcript(|log| log.setup_failure().cloned());
+        let Some(mut failure) = failure else { return Ok(()) };
+
+        // A program that a library starts by itself prints to its Resource Monitor's output.
+        let log = self.client.lab()?.log(&failure.node, Some(SEARCHED_LOG_LINES)).await;
+        let log = log.unwrap_or_default();
+        let output = log.lines().filter_map(|line| line.split_once(MONITOR_OUTPUT_PREFIX));
+        failure.output = output.map(|(_, text)| text.to_owned()).collect();
+        Err(failure.into())
     }
 
     /// Succeeds if the condition holds now or within the tolerance.
@@ -267,7 +286,10 @@ fn check_state(view: &ClusterObjects, name: &str, expected: &str, on: Option<&st
         return Err(Mismatch::ObjectDeleted { name }.into());
     };
     let holds = state == expected && on.is_none_or(|on| on == owner);
-    require(holds, Mismatch::ObjectState { name, state, owner: owner.clone() })
+    let resources = view.resources.iter().filter(|r| r.name == name || r.owner_group == name);
+    let failures =
+        resources.filter_map(|r| Some((r.name.clone(), r.last_error.clone()?))).collect();
+    require(holds, Mismatch::ObjectState { name, state, owner: owner.clone(), failures })
 }
 
 fn require(holds: bool, otherwise: Mismatch) -> Result<()> {

@@ -36,6 +36,8 @@ use anyhow::{Context, Result, anyhow, bail};
 use tokio::runtime::Runtime;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::watch;
+use wolfden_api::built_in_types::Class;
+use wolfden_api::names::same;
 use wolfden_api::{Millis, RequestError, Time, Witness};
 use wolfden_engine::NetworkLayout;
 use wolfden_engine::state::properties::{Profile, Timing};
@@ -44,14 +46,16 @@ use wolfden_node::clock::Clock;
 use wolfden_os::lab_clock::LabClock;
 use wolfden_os::private_files;
 use wolfden_os::scratch_dir::ScratchDir;
-use wolfden_project::client::{Properties, ScenarioClient};
+use wolfden_project::client::{Properties, ScenarioClient, describe_unchecked};
 use wolfden_project::cluster_file::ClusterFile;
+use wolfden_project::shared_computer;
 use wolfden_sim::fault::Fault;
 use wolfden_sim::scenario::log_entry::Entry;
 use wolfden_sim::scenario::script::{
-    self, AdminRequest, Condition, Moment, Script, Setup, WriteOutcome,
+    self, AdminRequest, Condition, Moment, Script, Setup, Step, StepKind, WriteOutcome,
 };
-use wolfden_sim::scenario::{Report, RunHistory, Runner, run_script};
+use wolfden_sim::scenario::{Failure, Report, RunHistory, Runner, Verdict, run_script};
+use wolfden_view::ResourceView;
 use wolfden_view::states::ResourceState;
 use wolfden_view::wait::Wait;
 
@@ -102,9 +106,27 @@ pub(crate) struct RealReport {
 /// The run cannot be set up.
 pub(crate) fn run_real(script: &Script, options: &RealOptions) -> Result<RealReport> {
     let mut runner = RealRunner::new(options)?;
-    let failures = run_script(script, &mut runner);
+    runner.cluster.listener.with_transcript(|transcript| transcript.watch_setup(script));
+    let mut failures = run_script(script, &mut runner);
     runner.close();
-    let report = Report::from_runner(failures, &runner);
+
+    if failures.is_empty()
+        && let Some(client) = &mut runner.file_client
+        && let Err(error) = client.finish()
+    {
+        let resource = &client.command.resource;
+        let text = format!("at the end: the client of '{resource}' reports a problem: {error}");
+        failures.push(Failure::at(script.steps.last().map_or(1, |step| step.line), text));
+    }
+
+    let mut report = Report::from_runner(failures, &runner);
+    let named = shared_computer::data_named_after_host(wolfden_lab::disks_of(&runner.directory));
+    report.notes.extend(named.map(|text| format!("warning: {text}")));
+    let has_file = |step: &Step| matches!(step.kind, StepKind::Setup(Setup::File { .. }));
+    if report.verdict == Verdict::Passed && script.steps.iter().any(has_file) {
+        let command = runner.file_client.as_ref().map(|client| &client.command);
+        report.notes.push(describe_unchecked(command));
+    }
     let kept_dir = options.keep.then(|| runner.directory.clone());
     Ok(RealReport { report, kept_dir, is_interrupted: *runner.interrupt.borrow() })
 }
@@ -309,7 +331,7 @@ impl RealRunner {
         self.start_lab(LabOptions { file: Some(file), ..LabOptions::default() })
     }
 
-    /// Runs the client of the `setup` file, if its resource is online.
+    /// Runs the client of the `setup` file, if its resource is online or has gone offline.
     fn check_client(&mut self) -> Result<()> {
         let Some(resource) =
             self.file_client.as_ref().map(|client| client.command.resource.clone())
@@ -317,21 +339,33 @@ impl RealRunner {
             return Ok(());
         };
         let online = self.run_step(async |cluster| Ok(cluster.find_online(&resource).await))?;
-        let Some((owner, properties)) = online else { return Ok(()) };
+        if let Some((owner, properties)) = online {
+            let checked = self.run_client(move |client| client.check(&properties))?;
+            return checked.map(drop).with_context(|| {
+                format!("'{resource}' is online on {owner}, but its client reports a problem")
+            });
+        }
 
-        // The lab needs this thread while the client runs.
-        let mut client = self.file_client.take().expect("it was there a moment ago");
-        let (client, checked) = self.run_step(async |_| {
-            let check = move || {
-                let checked = client.check(&properties);
-                (client, checked)
-            };
-            Ok(tokio::task::spawn_blocking(check).await?)
+        let is_offline = self.run_step(async |cluster| {
+            Ok(cluster.is_offline_without_other_programs(&resource).await)
+        })?;
+        if is_offline {
+            self.run_client(ScenarioClient::check_offline)?;
+        }
+        Ok(())
+    }
+
+    /// Runs `check` on another thread, because the lab needs this one meanwhile.
+    fn run_client<T: Send + 'static>(
+        &mut self,
+        check: impl FnOnce(&mut ScenarioClient) -> T + Send + 'static,
+    ) -> Result<T> {
+        let mut client = self.file_client.take().context("the file has no client")?;
+        let (checked, client) = self.run_step(async |_| {
+            Ok(tokio::task::spawn_blocking(move || (check(&mut client), client)).await?)
         })?;
         self.file_client = Some(client);
-        checked.map(drop).with_context(|| {
-            format!("'{resource}' is online on {owner}, but its client reports a problem")
-        })
+        Ok(checked)
     }
 
     fn start_lab(&mut self, options: LabOptions) -> Result<()> {
@@ -505,9 +539,6 @@ impl Runner for RealRunner {
                 bail!("the witness violated the invariant {invariant}");
             }
         }
-        if let Some(client) = &mut self.file_client {
-            client.finish().context("the client failed when its resource was last online")?;
-        }
         self.run_step(async |cluster| cluster.check_acknowledged_writes().await)
     }
 
@@ -535,6 +566,16 @@ impl ScenarioCluster {
             return None;
         }
         Some((found.owner_node, wolfden_lab::client_properties(lab, resource).await.ok()?))
+    }
+
+    /// Whether a resource has finished going offline, and no other resource runs a program.
+    async fn is_offline_without_other_programs(&self, resource: &str) -> bool {
+        let Ok(objects) = self.fetch_objects().await else { return false };
+        let is_stopped = |view: &ResourceView| {
+            let may_run_program = Class::of(&view.resource_type) == Class::Other;
+            view.state == ResourceState::Offline || !(may_run_program || same(&view.name, resource))
+        };
+        objects.resources.iter().all(is_stopped)
     }
 
     /// The time on the lab's clock. A script's waits use it, so that a stall of the computer does

@@ -505,8 +505,10 @@ impl ClusterState {
         if resource.state != ResourceState::Online {
             let name = &resource.config.name;
             let state = resource.state.client_name();
-            let text =
-                format!("Resource '{name}' is {state}; only an online resource can be restarted.");
+            let text = format!(
+                "Resource '{name}' is {}; only an online resource can be restarted.",
+                resource.describe_state()
+            );
             return Err(Refusal::new(win32::ERROR_INVALID_STATE, text).with_fact("State", state));
         }
         if !self.can_start_resource(id, group) {
@@ -533,7 +535,8 @@ impl ClusterState {
             let name = &resource.config.name;
             let state = state.client_name();
             let text = format!(
-                "Resource '{name}' is {state}; only an online or pending resource can be failed."
+                "Resource '{name}' is {}; only an online or pending resource can be failed.",
+                resource.describe_state()
             );
             return Err(Refusal::new(win32::ERROR_INVALID_STATE, text).with_fact("State", state));
         }

@@ -371,8 +371,7 @@ impl ClusterState {
         let resource = self.resource(id)?;
         let name = resource.config.name.clone();
         if resource.state != ResourceState::Online {
-            let text =
-                format!("'{name}' is {}; bring it online first.", resource.state.client_name());
+            let text = format!("'{name}' is {}; bring it online first.", resource.describe_state());
             return Err(
                 Refusal::new(win32::ERROR_RESOURCE_NOT_ONLINE, text).with_fact("Resource", &name)
             );

@@ -65,6 +65,17 @@ impl Resource {
         self.failures.iter().filter(|at| period.0 == 0 || now.since(**at) < period).count()
     }
 
+    /// The state for a message. A failed resource's includes the cause, as in `Failed (IsAlive has
+    /// indicated failure)`.
+    #[must_use]
+    pub fn describe_state(&self) -> String {
+        let state = self.state.client_name();
+        match self.last_cause.as_ref().filter(|_| self.state == ResourceState::Failed) {
+            Some(cause) => format!("{state} ({cause})"),
+            None => state.to_owned(),
+        }
+    }
+
     /// Records a failure, and returns the number of failures within RestartPeriod.
     fn record_failure(&mut self, at: Time) -> usize {
         self.failures.push_back(at);

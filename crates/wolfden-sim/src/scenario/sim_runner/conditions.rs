@@ -205,10 +205,18 @@ fn check_state(
     let owner = state.node_name(owner);
     let holds = actual == expected && on.is_none_or(|on| on == owner);
     if holds {
-        Ok(())
-    } else {
-        Err(Mismatch::ObjectState { name: name.to_owned(), state: actual.to_owned(), owner })
+        return Ok(());
     }
+
+    let resources: Vec<_> = match state.find_group(name) {
+        Some(group) => state.resources_of(group.id).collect(),
+        None => Vec::from_iter(state.find_resource(name)),
+    };
+    let failures = resources.into_iter().filter_map(|resource| {
+        Some((resource.config.name.clone(), resource.last_cause.as_ref()?.to_string()))
+    });
+    let failures = failures.collect();
+    Err(Mismatch::ObjectState { name: name.to_owned(), state: actual.to_owned(), owner, failures })
 }
 
 /// Checks that `resource` actually runs in the node's monitors; with `None`, that nothing does.

@@ -6,6 +6,7 @@ use wolfden_view::wait::Pending;
 
 use super::MAX_STEPS;
 use crate::invariants::Violation;
+use crate::scenario::SetupFailure;
 use crate::scenario::runner::describe_error;
 use crate::scenario::script::WriteOutcome;
 
@@ -26,6 +27,8 @@ pub enum SimError {
     MomentHasPassed { elapsed: Millis },
     #[error("timed out after {} ms; {actual}", .timeout.0)]
     Timeout { timeout: Millis, actual: Mismatch },
+    #[error(transparent)]
+    FailedInSetup(SetupFailure),
     /// A command with `--wait` has not reached the state that it asked for.
     #[error("{0}")]
     CommandFailed(Refusal),
@@ -120,8 +123,10 @@ pub enum Mismatch {
     NoArbitrationStep(ArbitrationStep),
     #[error("{node} is {state}")]
     NodeState { node: String, state: String },
-    #[error("{name} is {state} on {owner}")]
-    ObjectState { name: String, state: String, owner: String },
+    /// `failures` has the name and the last error of the resource, or of the group's resources, if
+    /// they have not been online since.
+    #[error("{name} is {state} on {owner}{}", describe_failures(.failures))]
+    ObjectState { name: String, state: String, owner: String, failures: Vec<(String, String)> },
     #[error("it is {state}")]
     NetworkState { state: &'static str },
     #[error("{}", describe_votes(.nodes, *.witness))]
@@ -171,6 +176,10 @@ impl Mismatch {
                 | Mismatch::NotAVolume { .. }
         )
     }
+}
+
+fn describe_failures(failures: &[(String, String)]) -> String {
+    failures.iter().map(|(name, cause)| format!("; '{name}' failed: {cause}")).collect()
 }
 
 /// Describes who has a vote, for a failure message.
