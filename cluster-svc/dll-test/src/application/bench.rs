@@ -93,8 +93,8 @@ struct Neighbour {
     harness: Harness,
     id: u128,
     client: Option<Client>,
-    /// Its processes just before the trial stopped the first resource.
-    processes: Option<Vec<Process>>,
+    /// Its processes before the trial started the first resource, whose Online may clean up too.
+    processes: Vec<Process>,
 }
 
 /// The unrelated process that stale pid files name. It exits when its input closes.
@@ -279,6 +279,7 @@ impl<'a> Bench<'a> {
             && let Some(neighbour) = &mut self.neighbour
         {
             neighbour.start().context("for the second resource")?;
+            neighbour.processes = neighbour.harness.processes()?;
         }
         if let Some(client) = &self.client {
             self.load = trial.has_load.then(|| Load::start(client));
@@ -294,7 +295,6 @@ impl<'a> Bench<'a> {
                 Moment::Failover => self.after_power_failure(incident, 2)?,
             },
         };
-        self.note_neighbours_processes()?;
         self.expect_terminated()?;
         self.load = None;
 
@@ -360,7 +360,6 @@ impl<'a> Bench<'a> {
         self.expect_service(SUSTAINED_REQUESTS)?;
         self.harness.expect_alive(self.id, "although nothing was done to it")?;
 
-        self.note_neighbours_processes()?;
         self.harness.offline(self.id)?;
         self.harness.expect_stopped("Offline is over").map(drop)
     }
@@ -668,16 +667,6 @@ impl<'a> Bench<'a> {
         result.with_context(|| format!("the test cannot change {}", file.path.display()))
     }
 
-    /// Called just before a stop, so that a helper that exits by itself is not blamed on the stop.
-    fn note_neighbours_processes(&mut self) -> Result<()> {
-        if let Some(neighbour) = &mut self.neighbour
-            && neighbour.processes.is_none()
-        {
-            neighbour.processes = Some(neighbour.harness.processes()?);
-        }
-        Ok(())
-    }
-
     /// Rule 4 of `judge`. Stops the neighbour.
     fn expect_others_unharmed(&mut self, trial: Trial<'_>) -> Result<()> {
         let has_called_offline =
@@ -697,7 +686,8 @@ impl<'a> Bench<'a> {
             self.error(Rule::Bystander, call, &format!("the second resource is harmed: {error}"))?;
         } else if let Some(name) = lost_process {
             // Only the author knows whether that process is essential.
-            let text = format!("{call} also stops a {name} process of the second resource");
+            let text =
+                format!("Online or {call} also stops a {name} process of the second resource");
             self.warning(Rule::Bystander, call, &text)?;
         }
         Ok(())
@@ -759,18 +749,17 @@ impl Neighbour {
         let client = command.map(|command| harness.connect_client(command, id)).transpose()?;
         harness.call_and_wait(id, EntryPoint::Offline)?;
         harness.terminate(id)?;
-        Ok(Neighbour { harness, id, client, processes: None })
+        Ok(Neighbour { harness, id, client, processes: Vec::new() })
     }
 
     fn start(&mut self) -> Result<()> {
         self.harness.online(self.id)?;
-        self.processes = None;
         Ok(())
     }
 
     /// The name of one of the application's lasting processes, if it has gone and not come back.
     fn lost_process<'a>(&mut self, application: &'a Application) -> Result<Option<&'a str>> {
-        let before = self.processes.take().unwrap_or_default();
+        let before = std::mem::take(&mut self.processes);
         let mut lost = None;
         self.harness.wait_until(STOP_TIMEOUT, |harness| {
             let now = harness.processes()?;
