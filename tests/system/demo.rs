@@ -253,6 +253,24 @@ fn stopping_or_unplugged_ledger_counts_as_down() {
     lab.cut_power();
 }
 
+/// With the default FailoverThreshold, the third failure would leave the ledger failed.
+#[test]
+fn ledger_survives_a_repeated_cable_test() {
+    let test_dir = TestDir::new();
+    let lab = start_demo(&test_dir);
+    let (mut server, _) = wait_for_server(&lab, "");
+    for _ in 0..4 {
+        for args in
+            [&["lab", "unplug", &server, "--wait"][..], &["lab", "restore", "all", "--wait"]]
+        {
+            let output = run_cli(&test_dir, args);
+            assert!(output.status.success(), "{output:?}");
+        }
+        (server, _) = wait_for_server(&lab, &server);
+    }
+    lab.cut_power();
+}
+
 #[test]
 fn client_notices_entries_that_vanish_or_are_repeated() {
     let test_dir = TestDir::new();
