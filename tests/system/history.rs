@@ -375,7 +375,7 @@ fn forced_quorum_is_reported_and_is_no_death() {
     let headline = history.headlines.last().expect("there are records");
     assert!(
         headline.title.starts_with("Quorum is forced on n3.")
-            && headline.severity == HeadlineSeverity::Alarm,
+            && headline.severity == HeadlineSeverity::Warning,
         "{headline:?}"
     );
     assert_eq!(role_now(&history, "Jobs").and_then(|span| span.node.as_deref()), Some("n3"));

@@ -54,7 +54,7 @@ const groups = () => rowsWithPrefix('group');
 const group = async (name) => (await groups()).find((group) => group.name === name);
 const resource = async (name) =>
   (await rowsWithPrefix('resource')).find((row) => row.name === name);
-const inColumn = async (node, name) =>
+const isShownOn = async (node, name) =>
   (await byTestId(`token-${name}`).getAttribute('data-node')) === node;
 const allUp = async () => (await nodes()).every((node) => node.state === 'Up');
 const allSettled = async () => (await groups()).every((group) => group.state !== 'Pending');
@@ -70,7 +70,7 @@ const hasQuorum = async () => (await byTestId('head').getAttribute('data-quorum'
 async function press(id) {
   const row = page.locator('.board-row', { has: byTestId(id) });
   for (let retries = 4; ; retries -= 1) {
-    if ((await row.count()) === 1) await row.hover({ position: { x: 60, y: 12 } });
+    if ((await row.count()) === 1) await row.hover({ position: { x: 60, y: 10 } });
     try {
       return await byTestId(id).click({ timeout: TIMEOUT_MS / 5 });
     } catch (error) {
@@ -93,9 +93,7 @@ async function waitUntilWhole() {
     // the witness's.
     async () =>
       (await byTestId('vote-meter').getAttribute('data-votes')) === '3' &&
-      (await page
-        .locator('[data-testid^="vote-n"][data-vote="1"][data-present="true"]')
-        .count()) === 3,
+      (await page.locator('[data-testid^="vote-n"][data-state="present"]').count()) === 3,
   );
 }
 
@@ -112,11 +110,13 @@ async function loseQuorum(first, second) {
 
 /** The role that the demo's client writes to, once it is online. */
 const findOrdinaryGroup = () =>
-  eventually('Ledger is online', async () =>
-    (await groups()).find(
-      (row) => row.name === 'Ledger' && row.state === 'Online' && row.status === 'Online',
-    ),
-  );
+  eventually('Ledger is online', async () => {
+    const isServing = await page
+      .locator('[data-testid="token-Ledger"][data-status="Online"]')
+      .count();
+    const row = await group('Ledger');
+    return isServing === 1 && row?.state === 'Online' && row;
+  });
 
 async function checkAccessibility() {
   const errors = await accessibilityErrors(page);
@@ -191,7 +191,7 @@ await steps.step('a group moves to another node by keyboard', async () => {
   await byTestId(`expand-${name}`).press('Tab');
   await page.keyboard.press('Enter');
   await byTestId(`move-${name}-${target}`).press('Enter');
-  await eventually(`${name} is shown in the column of ${target}`, () => inColumn(target, name));
+  await eventually(`${name} is shown on ${target}`, () => isShownOn(target, name));
   check(
     await byTestId(`group-${name}`).evaluate((row) => row.contains(document.activeElement)),
     'the keyboard has lost its place',
@@ -210,11 +210,11 @@ await steps.step('a group moves to another node by keyboard', async () => {
   await showBoard();
 });
 
-await steps.step('a role is moved by dragging it to the column of another node', async () => {
+await steps.step('a role is moved by dragging it to another machine', async () => {
   await waitUntilWhole();
   const { owner } = await group('Web');
   const target = (await nodes()).find((node) => node.name !== owner).name;
-  await byTestId('token-Web').hover();
+  await byTestId('token-Web').locator('small').hover();
   await page.mouse.down();
   await byTestId('expand-Web').hover();
   await byTestId(`drop-${target}`).waitFor();
@@ -226,7 +226,7 @@ await steps.step('a role is moved by dragging it to the column of another node',
   await movePointerAway();
   await expectAccepted();
   await expect('command', new RegExp(`^cluster group move Web --node ${target}$`));
-  await eventually(`Web is shown in the column of ${target}`, () => inColumn(target, 'Web'));
+  await eventually(`Web is shown on ${target}`, () => isShownOn(target, 'Web'));
   await expect('token-Web', /Online/);
 });
 
@@ -305,7 +305,7 @@ await steps.step('a what-if runs in the page and sends no API requests', async (
   await eventually('the forecast is based on 20 runs', async () =>
     new RegExp(`from 20 runs.*${name} moves to`, 's').test(await byTestId('forecast').innerText()),
   );
-  await eventually(`${name} moves in the simulation`, async () => !(await inColumn(owner, name)));
+  await eventually(`${name} moves in the simulation`, async () => !(await isShownOn(owner, name)));
   await eventually('other faults are listed', async () => (await byTestId('fault').count()) >= 5);
   await expectText(byTestId('fault').filter({ hasText: 'die together' }), /Quorum lost/);
   await checkAccessibility();
@@ -323,7 +323,7 @@ await steps.step('a what-if runs in the page and sends no API requests', async (
   await byTestId('sim-leave').click();
   await eventually(
     'the live cluster is back, and nothing has happened to it',
-    async () => (await allUp()) && (await inColumn(owner, name)),
+    async () => (await allUp()) && (await isShownOn(owner, name)),
   );
 });
 
@@ -346,8 +346,8 @@ await steps.step('a node that is killed goes down and its groups move', async ()
     `${name} is online elsewhere`,
     async () => (await group(name))?.state === 'Online',
   );
-  await eventually(`${name} is shown in the column of its owner`, async () =>
-    inColumn((await group(name)).owner, name),
+  await eventually(`${name} is shown on its owner`, async () =>
+    isShownOn((await group(name)).owner, name),
   );
   await expect('incident', new RegExp(`${owner} was killed: [^:]*(${name}|\\d roles)`));
   await eventually(
@@ -388,17 +388,10 @@ await steps.step('the node is started again and comes up', async () => {
 
 await steps.step('the vote meter is shown and explained', async () => {
   await eventually('all nodes are up', allUp);
-  const votes = () =>
-    page.locator('[data-testid^="vote-"][data-vote]').evaluateAll((elements) =>
-      elements.map((element) => ({
-        ...element.dataset,
-        name: element.dataset.testid.slice('vote-'.length),
-      })),
-    );
   await eventually(
     'each node has its vote',
     async () =>
-      (await votes()).filter((vote) => vote.vote === '1' && vote.present === 'true').length >= 3,
+      (await rowsWithPrefix('vote')).filter((vote) => vote.state === 'present').length >= 3,
   );
   const meter = await byTestId('vote-meter').evaluate((element) => ({ ...element.dataset }));
   check(
@@ -406,6 +399,7 @@ await steps.step('the vote meter is shown and explained', async () => {
     `the meter shows ${JSON.stringify(meter)}`,
   );
   await byTestId('quorum-open').click();
+  await byTestId('counting-details').click();
   await movePointerAway();
   await checkAccessibility();
   await eventually('the votes are explained', async () =>
@@ -478,7 +472,7 @@ await steps.step(
     await page.goBack();
     await eventually(
       'the vote of the dead node does not count',
-      async () => (await byTestId(`vote-${before}`).getAttribute('data-present')) === 'false',
+      async () => (await byTestId(`vote-${before}`).getAttribute('data-state')) !== 'present',
     );
     await click(`start-${before}`);
     await expectAccepted();
@@ -521,9 +515,9 @@ await steps.step('a storage path is cut and repaired', async () => {
 await steps.step('cut links partition the network, and healing restores it', async () => {
   await waitUntilWhole();
   const links = ['n1-n2', 'n1-n3', 'n2-n3'];
-  /** Opens the picture's menu for one end of a link, and returns the link's item. */
+  /** Opens the menu for one end of a link, and returns the link's item. */
   const openLinkItem = async (id) => {
-    const menu = `part-node-${id.split('-')[0]}`;
+    const menu = `node-menu-${id.split('-')[0]}`;
     await byTestId(menu).click();
     return byTestId(`${menu}-${id}`);
   };
@@ -572,7 +566,7 @@ await steps.step(
     const { name } = await findOrdinaryGroup();
     await loseQuorum(first, second);
     await expect('headline', /^Quorum is lost\. No roles are running/);
-    await expect(`token-${name}`, /Last owner/);
+    await expect(`token-${name}`, /Unavailable/);
     await checkAccessibility();
     await click(`offline-${name}`);
     await expect('toast', /^Refused.*\(\d+\)/);
@@ -611,7 +605,7 @@ await steps.step(
     );
     await eventually('there is quorum again', hasQuorum);
     await expect('headline', new RegExp(`Quorum is forced on ${third}`));
-    await expect('vote-meter', /None to spare/);
+    await expect('vote-meter', /^Quorum 1 of 1 vote/);
     await screenshot('forced');
     await byTestId('quorum-open').click();
     await eventually('the page of the votes says that it was forced', async () =>

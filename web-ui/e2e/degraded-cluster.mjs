@@ -27,7 +27,10 @@ const go = (address) => page.evaluate((hash) => (location.hash = hash), `#/${add
 const get = (path) => page.evaluate(async (path) => (await fetch(`/api/v1${path}`)).json(), path);
 const waitForLive = () => page.locator('[data-testid="connection"][data-kind="live"]').waitFor();
 const waitForVote = (name, vote) =>
-  page.locator(`[data-testid="vote-${name}"][data-vote="${vote}"]`).waitFor();
+  page
+    .locator(`[data-testid="vote-${name}"][data-state="${vote === 1 ? 'present' : 'none'}"]`)
+    .waitFor();
+const repair = (name) => byTestId('head').getByRole('button', { name, exact: true });
 const waitUntilWhole = async () => {
   await expect('headline', /^Healthy$/);
   for (const node of ['n1', 'n2', 'n3']) await waitForVote(node, 1);
@@ -83,12 +86,12 @@ await steps.step(
     await expect('nav-Roles', /^Roles ?1/);
     await checkPage('failed-role');
     check((await textOf(byTestId('tolerance'))) === '', await textOf(byTestId('tolerance')));
-    await byTestId('retry-Web').click();
+    await repair('Start Web').click();
     await expect('headline', /^Healthy$/);
     // A button that goes away while it shows its command takes that with it.
     await page.mouse.move(0, 0);
     await run('node', 'pause', 'n2');
-    await byTestId('headline-resume-n2').focus();
+    await repair('Resume n2').focus();
     await expect('command', /^cluster node resume n2$/);
     await run('node', 'resume', 'n2');
     await expect('command', /^cluster group online Web$/);
@@ -100,7 +103,7 @@ await steps.step('the board is not green while a fault is injected, and removes 
   await run('resource', 'fault', 'Web Server', 'Online', 'lie');
   await expect('headline', /^A fault is injected into Web Server/);
   await checkPage('injected-fault');
-  await byTestId('clear-faults-Web Server').click();
+  await repair('Clear faults in Web Server').click();
   await expect('headline', /^Healthy$/);
 });
 
@@ -118,7 +121,7 @@ await steps.step(
     await run('lab', 'kill', owner);
     await expect('subline', /A paused node does not start roles until it is resumed/);
     await expect('nav-Roles', new RegExp(`^Roles ?${roles.length}\\b`));
-    await eventually("the client's row says what has not been read back", async () => {
+    await eventually('the client says what has not been read back', async () => {
       const { Outages, Unverified } = await get('/lab/client');
       const expected = Unverified === 0 ? 'all writes verified' : `${Unverified} not yet verified`;
       return (
@@ -126,7 +129,7 @@ await steps.step(
       );
     });
     await checkPage('paused-nodes');
-    for (const node of others) await byTestId(`headline-resume-${node}`).click();
+    for (const node of others) await repair(`Resume ${node}`).click();
     await expect('token-Ledger', /Online/);
     await byTestId(`start-${owner}`).click();
   },
@@ -148,13 +151,15 @@ await steps.step(
     await waitUntilWhole();
     await run('lab', 'freeze', 'n1');
     await waitForVote('n1', 0);
-    await waitForVote('Cluster Disk 1', 1);
+    await waitForVote('witness', 1);
     await run('lab', 'kill', 'n2', 'n3');
     await run('lab', 'thaw', 'n1');
     await go('quorum');
+    await byTestId('counting-details').click();
     await expect('voter-n1', /^n1 No vote vote removed by dynamic quorum; n1 has no quorum$/);
     await expect('quorum-explanation', /^As far as this node knows.*This node has no quorum/);
-    await expect('page-title', /^0 of 3 votes present, 2 needed$/);
+    await expect('page-title', /^No node has quorum$/);
+    await expect('vote-meter', /^No quorum 0 of 3 votes.* 2 needed/);
     await expect('voter-n2', /^n2 Missing n2 is down$/);
     await expect('voter-witness', /Missing No node holds it$/);
     const text = await textOf(byTestId('quorum-explanation'));

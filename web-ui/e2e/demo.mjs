@@ -14,6 +14,7 @@ import {
   openPage,
   savePicture,
   StepRunner,
+  unreadableTexts,
 } from './browser.mjs';
 
 const LAPTOP = { width: 1366, height: 768 };
@@ -49,6 +50,10 @@ async function expectOnScreen(...ids) {
         }),
     );
 }
+async function expectReadable() {
+  const unreadable = await unreadableTexts(page.locator('main'));
+  check(unreadable.length === 0, unreadable.join(' | '));
+}
 async function waitUntilHealthy() {
   await expect('headline', /^Healthy$/);
   await eventually('every node has its vote', async () =>
@@ -66,18 +71,21 @@ await steps.step(
       'kill-n1',
       'node-menu-n3',
       'what-if',
-      'picture',
+      'stage',
       'heal-all',
       'board',
       'client-row',
       'what-happened',
     );
-    const counts = (await byTestId('board').innerText()).match(/\d+(?= roles?\b)/g).map(Number);
-    const total = counts.reduce((sum, count) => sum + count);
-    check(total === 4, `the nodes count ${total} roles, but the demo has four`);
     await expectText(page.locator('.btn.main'), /^Kill n1$/);
     await expectText(page.locator('main .btn.what-if:visible'), /^What if$/);
-    await expect('picture', /n1 .*Ledger Web n2 Backup n3 Reports/);
+    await expect('stage', /n1 .*Ledger Online Web Online .*n2 .*Backup .*n3 .*Reports/);
+    await expect('stage', /Heartbeats.* Connected to 127\./);
+    await expectReadable();
+    check(
+      await page.evaluate(async () => (await document.fonts.load('1em Inter')).length === 1),
+      'Inter is not served',
+    );
     await checkBothThemes(page, 'demo-start');
   },
 );
@@ -128,7 +136,7 @@ await steps.step(
     await askWhatIf(page, `kill ${owner}`);
     await expect('forecast-said', /Ledger[^.]* moves? /);
     await expect('sim-play', /Play/);
-    await expectOnScreen('board', 'sim-play', 'what-happened', 'forecast');
+    await expectOnScreen('stage', 'board', 'sim-play', 'what-happened', 'forecast');
     check(
       before.includes('Ledger') && (await order()) === before,
       `${before} became ${await order()}`,
@@ -167,14 +175,10 @@ await steps.step(
     await expect('headline', /back/);
     await expect('forecast-happened', /Ledger was back/);
     await expect('main-action', new RegExp(`Start ${owner}`));
-    await expectOnScreen(
-      'board',
-      'picture',
-      'what-happened',
-      'forecast',
-      'replay',
-      `start-${owner}`,
-    );
+    await expectOnScreen('stage', 'board', 'what-happened', 'replay', `start-${owner}`);
+    await expect('outline-Ledger', /^Ledger moved to n\d$/);
+    check((await byTestId('state').getAttribute('data-severity')) === 'Warning', 'it is not amber');
+    await expectReadable();
     const detection = byTestId('incident-step').filter({ hasText: 'no heartbeat' });
     await expectText(detection, /^(?!.*SameSubnetThreshold)/);
     await detection.getByText('Why').click();
@@ -190,18 +194,20 @@ await steps.step('presentation mode fits too, and keeps Replay, Reset and a way 
   for (const size of [{ width: 1920, height: 1080 }, LAPTOP]) {
     await page.setViewportSize(size);
     await expectOnScreen(
-      'picture',
-      'what-happened',
+      'stage',
+      'step-strip',
       'replay',
       'find',
       'heal-all',
       'present',
-      `part-node-${owner}`,
+      `start-${owner}`,
     );
+    await expectReadable();
     await savePicture(page, `demo-present-${size.width}`);
   }
   await checkBothThemes(page, 'demo-present');
-  const fontSize = await byTestId('incident-step')
+  const fontSize = await byTestId('strip-step')
+    .locator('b')
     .first()
     .evaluate((step) => parseFloat(getComputedStyle(step).fontSize));
   check(fontSize >= 18, `the explanation's text is only ${fontSize} px high`);
@@ -212,10 +218,10 @@ await steps.step('Reset undoes a kill, a pause and a disconnection', async () =>
   const other = owner === 'n2' ? 'n3' : 'n2';
   await byTestId(`node-menu-${other}`).click();
   await page.getByRole('menuitem', { name: 'Pause: Do Not Drain Roles' }).click();
-  await byTestId(`headline-resume-${other}`).waitFor();
+  await expect('main-action', new RegExp(`^Resume ${other}$`));
   await byTestId(`node-menu-${owner}`).click();
   await page.getByRole('menuitem', { name: 'Disconnect' }).click();
-  await button(`Reconnect ${owner}`).waitFor();
+  await expect('main-action', /^Restore the links$/);
   await savePicture(page, 'demo-degraded');
   await button('Reset').click();
   await eventually('every group is back', async () => (await placement()) === startingPlacement);
@@ -325,11 +331,17 @@ await steps.step('a node keeps its colour when another is evicted', async () => 
 });
 
 await steps.step(
-  'the picture breaks and restores a role, the witness, a link and a site',
+  'the stage breaks and restores a role, the witness, a link and a site',
   async () => {
     async function choose(part, name) {
       await byTestId(`part-${part}`).click();
       await page.getByRole('menuitem', { name }).first().click();
+    }
+
+    /** The main button offers to undo the fault. */
+    async function repair(text) {
+      await expect('main-action', new RegExp(`^${text}$`));
+      await page.locator('[data-testid="main-action"][aria-busy="false"]').click();
     }
 
     await byTestId('nav-Board').click();
@@ -343,25 +355,35 @@ await steps.step(
     }
     await button('Present').click();
 
-    await byTestId('part-node-n2').click();
+    await byTestId('node-menu-n2').click();
     await page.getByRole('menuitem', { name: 'Stop Cluster Service' }).first().waitFor();
     await page.keyboard.press('Escape');
 
-    await byTestId('picture-role-Web').waitFor();
+    await byTestId('token-Web').waitFor();
     await choose('role-Web', /^Simulate Failure/);
-    await expect('what-happened', /Web.* fail/);
-    await choose('witness-disk', 'Cut witness');
-    await expect('picture', /witness, unreachable/);
-    await choose('witness-disk', 'Restore witness');
-    await choose('witness-disk', 'Move to London');
-    await expect('picture', /witness at London/);
+    await expect('step-strip', /Web.* fail/);
+    await choose('witness-witness', 'Cut witness');
+    await expect('stage', /witness unreachable/);
+    await repair('Restore witness');
+    await choose('witness-witness', 'Move to London');
+    await expect('stage', /witness at London/);
     await choose('link-0', 'Cut the link between London and Leeds');
-    await expect('picture', /London .* n2 .*link cut Leeds .* n3/);
-    await choose('link-0', 'Restore the link');
+    await expect('stage', /London .* n2 .*Link cut Leeds .* n3/);
+    await repair('Restore the link');
+
+    await choose('link-0', 'Delay and packet loss');
+    await page.getByLabel('Delay, one way').fill('20');
+    await page.getByLabel('Packet loss').fill('2.5');
+    await button('Apply').click();
+    await expect('stage', /20 ms delay, 2\.5% loss Link/);
+    await savePicture(page, 'demo-packet-loss');
+    await repair('End the packet loss');
+    await expect('stage', /20 ms delay Link/);
+
     await choose('site-Leeds', 'Kill site Leeds');
-    await expect('picture', /link Leeds No power 0 of \d votes?, \d needed n3 down/);
-    await choose('site-Leeds', 'Start site Leeds');
-    await expect('picture', /Leeds (?!No power)/);
+    await expect('stage', /Link Leeds No power .*n3 (Down|Not responding)/);
+    await repair('Start site Leeds');
+    await expect('stage', /Link Leeds (?!No power)/);
   },
 );
 

@@ -114,7 +114,7 @@ await steps.step('every dangerous action in a menu has its what-if', async () =>
 await steps.step(
   'a link has its what-if, and so have the actions in the panel of a node',
   async () => {
-    await byTestId('part-node-n1').click();
+    await byTestId('node-menu-n1').click();
     await savePicture(page, 'what-if-links');
     check(
       /^If n1 and n2 cannot reach each other, /.test(await ask('whatif-cluster lab cut n1 n2')),

@@ -3,7 +3,7 @@
  * caption says. WOLFDEN_URL is the dashboard link of a demo, and WOLFDEN_PICTURES the folder to
  * write to.
  */
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import {
   askWhatIf,
@@ -18,22 +18,10 @@ import { film } from './film.mjs';
 
 const FOLDER = process.env.WOLFDEN_PICTURES;
 const COMMITTED = join(import.meta.dirname, '../../docs/images');
-const FONT = join(
-  import.meta.dirname,
-  '../node_modules/@fontsource-variable/inter/files/inter-latin-wght-normal.woff2',
-);
 
 const { browser, page, problems } = await openPage(process.env.WOLFDEN_URL, browserPath());
 await page.setViewportSize({ width: 1366, height: 768 });
-// The same typeface on every machine.
-await page.evaluate(
-  async (base64) => {
-    const bytes = Uint8Array.from(atob(base64), (character) => character.charCodeAt(0));
-    document.fonts.add(await new FontFace('Inter', bytes, { weight: '100 900' }).load());
-    document.documentElement.style.setProperty('--sans', 'Inter, sans-serif');
-  },
-  readFileSync(FONT, 'base64'),
-);
+await page.evaluate(() => document.fonts.ready);
 
 const steps = new StepRunner(page);
 const byTestId = (id) => page.locator(`[data-testid="${id}"]`).first();

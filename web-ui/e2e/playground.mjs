@@ -77,11 +77,11 @@ async function checkAccessibility() {
 }
 async function waitForWebOn(nodes) {
   const owners = () =>
-    byTestId('picture-role-Web').evaluateAll((all) =>
-      all.map((role) => role.dataset.node).join(' '),
-    );
-  await byTestId('picture-n1').waitFor();
-  await eventually(`the picture shows Web on "${nodes}"`, async () => (await owners()) === nodes);
+    page
+      .locator('[data-testid="token-Web"][data-status="Online"]')
+      .evaluateAll((all) => all.map((role) => role.dataset.node).join(' '));
+  await byTestId('node-n1').waitFor();
+  await eventually(`the stage shows Web on "${nodes}"`, async () => (await owners()) === nodes);
 }
 async function finishTask() {
   if ((await byTestId('task-finish').count()) > 0) await byTestId('task-finish').click();
@@ -223,7 +223,7 @@ await steps.step("a lesson's run can be looked at on the board, also after a rel
 });
 
 await steps.step(
-  'a lesson is played, and solved in the picture, by keyboard, on a dark phone',
+  'a lesson is played, and solved on the stage, by keyboard, on a dark phone',
   async () => {
     const pressOn = async (id, key) => (await byTestId(id).focus(), page.keyboard.press(key));
     await page.setViewportSize({ width: 390, height: 844 });
@@ -236,10 +236,10 @@ await steps.step(
       await waitForWebOn('n2');
       await pressOn('task-begin', 'Enter');
       await waitForWebOn('n3');
-      await pressOn('picture-witness', 'Enter');
-      await byTestId('picture-menu').locator(':focus').waitFor();
+      await pressOn('target-witness', 'Enter');
+      await page.getByRole('menu').locator(':focus').waitFor();
       await screenshot('lesson-phone');
-      for (const key of ['Tab', 'Enter']) await page.keyboard.press(key);
+      for (const key of ['ArrowDown', 'Enter']) await page.keyboard.press(key);
       await waitForText('attempt', /Move the disk to n4/);
       await pressOn('task-finish', 'Enter');
       await waitForText('task-verdict', /Solved/);
@@ -303,11 +303,11 @@ await steps.step(
   async () => {
     await page.getByLabel('Simulated time').fill('500');
     await waitForText('sim-now', '+0.50 s');
-    await byTestId('open-n2').focus();
+    await byTestId('node-n2').getByRole('link').focus();
     await page.keyboard.press('Tab');
     check(
       (await page.locator('[data-testid="kill-n2"]:focus').count()) === 1,
-      "Tab does not reach the row's actions",
+      "Tab does not reach the machine's button",
     );
     await byTestId('kill-n2').press('Enter');
     await waitForText('sim-text', /at 500ms\s*cluster lab kill n2/);
@@ -428,7 +428,7 @@ function longNamesScenario(nodeCount) {
   ].join('\n');
 }
 
-for (const nodeCount of [2, 5, 16]) {
+for (const nodeCount of [2, 5, 8, 16]) {
   await steps.step(`long names are neither clipped nor overlapped with ${nodeCount} nodes`, () => {
     const script = deflateRawSync(longNamesScenario(nodeCount)).toString('base64url');
     return inAnotherBrowser(`${url}#/learn/editor?script=${script}`, async (other) => {
@@ -452,13 +452,10 @@ for (const nodeCount of [2, 5, 16]) {
       await checkReadable('editor', 'plan');
       await byTestId('nav-Board', other).click();
       await checkReadable('board', 'board');
-      if (nodeCount <= 5) await expectText(byTestId('vote-meter', other), /LONDON-SQLPRD12/);
-      await expectText(
-        byTestId('board', other),
-        /Roles .*SQL Server.* System groups Cluster Group/,
-      );
+      await expectText(byTestId('stage', other), /LONDON-SQLPRD12/);
+      await expectText(byTestId('board', other), /Roles .*SQL Server.* Cluster Group/);
       await byTestId('present', other).click();
-      await checkReadable('presentation', 'picture');
+      await checkReadable('presentation', 'stage');
     });
   });
 }

@@ -97,7 +97,7 @@ async function checkStaticFiles() {
       (await download('Save the runs')).trim().split('\n').length === 6 * 4,
       'there is a line for each run',
     );
-    await expectText(byTestId('picture'), /A n1 n2 witness at A; advised.* B n3 n4/);
+    await expectText(byTestId('stage'), /A n1 n2 Witness at A; advised.* B n3 n4/);
     await byTestId('study-plots').getByText('39 advised').first().waitFor();
     await checkLooks('study');
   });

@@ -70,7 +70,7 @@ await steps.step('a scenario is drawn whole, from the state before its first lin
   writeFileSync(join(folder, 'two-faults.scenario'), SCENARIO);
   await open('scenario', ['scenario', 'run', 'two-faults.scenario']);
   await savePicture(page, 'report-scenario');
-  await expectLane('node-n1', /^n1: up, then down/);
+  await expectLane('lane-n1', /^n1: up, then down/);
   // The death is noticed after a second, and the start takes three.
   await expectLane(
     'group-<Web> & Co',
@@ -86,7 +86,7 @@ await steps.step('a scenario is drawn whole, from the state before its first lin
     'a role without resources is drawn',
   );
   await expectText(byTestId('headline'), /^Quorum is lost\. No roles are running/);
-  await expectText(byTestId('token-Files'), /Last owner/);
+  await expectText(byTestId('token-Files'), /Unavailable/);
   await checkLooks(page, 'report-scenario');
 });
 

@@ -49,9 +49,7 @@ const sees = (id, text) =>
 const link = (name) => page.getByRole('link', { name, exact: true }).first();
 const heading = (name) => page.getByRole('heading', { name }).first();
 const ledgerIsOn = (node) =>
-  page
-    .locator(`[data-status="Online"] [data-testid="token-Ledger"][data-node="${node}"]`)
-    .waitFor();
+  page.locator(`[data-status="Online"][data-testid="token-Ledger"][data-node="${node}"]`).waitFor();
 async function press(name) {
   await page.locator('[data-testid="playground-head"][aria-busy="false"]').waitFor();
   await page.getByRole('button', { name }).press('Enter');
@@ -87,7 +85,7 @@ await steps.step(
     await press('Kill n1');
     await sees('headline', /n1 is down.*back/s);
     await page
-      .locator('[data-status="Online"] [data-testid="token-Ledger"]:not([data-node="n1"])')
+      .locator('[data-status="Online"][data-testid="token-Ledger"]:not([data-node="n1"])')
       .waitFor();
     await page.locator('[data-testid="time-slider"][aria-valuetext="the latest"]').waitFor();
     await checkLooks('front-page');
@@ -127,7 +125,7 @@ await steps.step('the dashboard opens on the demo, where one click shows a failo
   await savePicture(page, 'demo-healthy');
   await page.getByTestId('kill-n1').click();
   await page
-    .locator('[data-status="Online"] [data-testid="token-Ledger"]:not([data-node="n1"])')
+    .locator('[data-status="Online"][data-testid="token-Ledger"]:not([data-node="n1"])')
     .waitFor();
   await sees('incident-step', /n1 was killed/);
   await savePicture(page, 'demo-failover');

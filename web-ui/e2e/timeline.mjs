@@ -151,12 +151,10 @@ export function createTimelineChecks({ page, steps, byTestId, press, screenshot 
 
       await step('votes and witness have lanes beside nodes and roles', async () => {
         await byTestId('range-all').click();
-        await page.locator('[data-testid="votes-row"][data-status="Kept"]').waitFor();
-        await eventually(
-          'the witness has an owner that runs',
-          async () =>
-            ![null, '', killed].includes(await byTestId('witness-row').getAttribute('data-host')),
-        );
+        await eventually('the witness has an owner that runs', async () => {
+          const owner = /n\d$/.exec(await laneOf(byTestId('witness-row')))?.[0];
+          return owner !== undefined && owner !== killed;
+        });
         const lane = await laneOf(byTestId('votes-row'));
         check(
           /3 of 3 votes, 2 needed, (?!none).*2 of 3 votes, 2 needed, none to spare/.test(lane),
@@ -198,7 +196,7 @@ export function createTimelineChecks({ page, steps, byTestId, press, screenshot 
           'it goes on',
           async () => (await textOf(byTestId('client-acknowledged'))) !== before,
         );
-        await expect('client-row', / 0 lost 0 duplicated/);
+        await expect('client', / 0 lost 0 duplicated/);
         await byTestId('client-row').getByRole('link').click();
         await byTestId('client-outage').first().waitFor();
         await screenshot('client');
@@ -215,7 +213,7 @@ export function createTimelineChecks({ page, steps, byTestId, press, screenshot 
             'headline',
             new RegExp(`^${role} lost 2 acknowledged entries and stored 1 entry twice`),
           );
-          await expect('client-row', / 2 lost 1 duplicated/);
+          await expect('client', / 2 lost 1 duplicated/);
           check(
             !/lost no data/.test(await textOf(byTestId('subline'))),
             'it also says that nothing was lost',
@@ -223,7 +221,7 @@ export function createTimelineChecks({ page, steps, byTestId, press, screenshot 
         } finally {
           await page.unrouteAll({ behavior: 'wait' });
         }
-        await expect('client-row', / 0 lost 0 duplicated/);
+        await expect('client', / 0 lost 0 duplicated/);
       });
 
       await step(
@@ -254,7 +252,7 @@ export function createTimelineChecks({ page, steps, byTestId, press, screenshot 
         'forking a simulation keeps the old timeline as a branch on the same axis',
         async () => {
           await byTestId('axis-mark').first().click();
-          await expect(`node-${first}`, /Down/);
+          await expect(`node-${first}`, /Not responding/);
           await press(`kill-${second}`);
           await eventually(
             'the old branch has a button',

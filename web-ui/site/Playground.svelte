@@ -12,6 +12,8 @@
   import { EngineWorker } from '../src/sim/engine-worker';
   import { encodeLink } from '../src/sim/share-link';
   import type { SimTimeline } from '../src/sim/wasm-run';
+  import { sceneOf } from '../src/stage/scene';
+  import Stage from '../src/stage/Stage.svelte';
   import { animationMs } from '../src/stores/appearance.svelte';
   import HeadlineText from '../src/timeline/HeadlineText.svelte';
   import { spanAt } from '../src/timeline/history';
@@ -164,20 +166,13 @@
       </button>
     </div>
   </div>
-  <HistoryBoard view={shown}>
+  <Stage scene={sceneOf(shown)} now={shown.shownAt} />
+  <HistoryBoard view={shown} compact>
     {#snippet nodeRows()}
-      {#each shown.nodes as lane (lane.Name)}<NodeLaneRow
-          view={shown}
-          {lane}
-          data-testid="node-{lane.Name}"
-        />{/each}
+      {#each shown.nodes as lane (lane.Name)}<NodeLaneRow view={shown} {lane} />{/each}
     {/snippet}
     {#snippet roleRows()}
-      {#each roles as lane (lane.Id)}<RoleLaneRow
-          view={shown}
-          {lane}
-          data-testid="group-{lane.Name}"
-        />{/each}
+      {#each roles as lane (lane.Id)}<RoleLaneRow view={shown} {lane} />{/each}
     {/snippet}
   </HistoryBoard>
   {#if showsSteps && hasIncident}<IncidentSteps view={shown} />{/if}

@@ -2,6 +2,7 @@ import { mount } from 'svelte';
 import App from './App.svelte';
 import './app.css';
 import './components.css';
+import './font.css';
 import { setCsrfToken } from './api/client';
 import { takeCsrfToken } from './api/csrf-token';
 import { appearance } from './stores/appearance.svelte';

@@ -16,7 +16,6 @@ import {
   type Lesson,
 } from '../src/learn/lesson';
 import { LESSONS } from '../src/learn/lessons';
-import type { NodeVotes } from '../src/learn/node-votes';
 import { SimRun } from '../src/sim/wasm-run';
 
 const ROOT = join(import.meta.dirname, '../..');
@@ -235,34 +234,6 @@ describe.each(LESSONS)('$title', (lesson) => {
     );
     expect(new Set(attempts.flatMap(([, missed]) => missed)).size).toBe(goals.length);
   });
-});
-
-test('the picture has the votes of both sides of a partition', () => {
-  const run = new SimRun(module);
-  const setup = questionScript(scenarioText('quorum/four-nodes-split-in-half')).text;
-  const { end } = run.open({ Open: { text: `${setup}partition n1 n2 | n3 n4\nafter 2s\n` } }, true);
-  const nodesAt = (time: number) => {
-    run.seek(time);
-    return run.call<NodeVotes[]>('NodeVotes').map(({ Status, Votes, Needed, Groups }) => {
-      const reachable = Votes.filter((vote) => vote.IsReachable).map((vote) => vote.Node ?? 'disk');
-      return `${Status}: ${reachable.join(' ')} of ${Votes.length}, ${Needed} needed; runs ${Groups.sort().join(' ')}`;
-    });
-  };
-  const [n1, , n3] = nodesAt(1200);
-  expect(n1).toBe('HasQuorum: n1 n2 disk of 5, 3 needed; runs Mail');
-  expect(n3).toBe('NotNoticed: n3 n4 of 5, 3 needed; runs Web');
-  // The cut is noticed after about a second. Of the side without the disk, the node with the lowest
-  // id challenges.
-  const challengers = [1900, 1950, 2000, 2050, 2100].flatMap((time) => {
-    run.seek(time);
-    return run
-      .call<NodeVotes[]>('NodeVotes')
-      .flatMap((node) => (node.IsArbitrating ? [node.Name] : []));
-  });
-  expect(new Set(challengers)).toEqual(new Set(['n3']));
-  const [, n2Later, n3Later] = nodesAt(end);
-  expect(n2Later).toBe('HasQuorum: n1 n2 disk of 3, 2 needed; runs Web');
-  expect(n3Later).toBe('NoQuorum: n3 n4 of 5, 3 needed; runs ');
 });
 
 function toMarkdown(

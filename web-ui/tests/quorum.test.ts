@@ -1,10 +1,8 @@
-/** Vote tokens and partitions. */
+/** The votes at one time, and incomplete quorum responses. */
 import { describe, expect, test } from 'vitest';
-import { parseLab, parseNotice, parseQuorum, parseSteps } from '../src/api/parse-responses';
-import type { Lab, Quorum } from '../src/api/types';
-import { ballotOf, divideNodes, isKnownConnected, undrawnCuts } from '../src/picture/sides';
-import { findPartitions } from '../src/quorum/partitions';
-import { voteTokens, votesAt } from '../src/quorum/votes';
+import { parseNotice, parseQuorum, parseSteps } from '../src/api/parse-responses';
+import type { Quorum } from '../src/api/types';
+import { votesAt } from '../src/quorum/votes';
 import { END, historyWith } from './history-fixtures';
 
 const voter = (Node: string, Vote: number, Up = true, Why: string | null = null) => ({
@@ -34,43 +32,6 @@ const quorumWith = (fields: Record<string, unknown>): Quorum => {
   if (quorum === null) throw new Error('the fixture must have voters');
   return quorum;
 };
-
-describe('voteTokens', () => {
-  test('shows who votes, who is missing and why', () => {
-    const tokens = voteTokens(
-      quorumWith({
-        Voters: [voter('n1', 1), voter('n2', 1, false), voter('n3', 0, true, 'given up')],
-      }),
-    );
-    expect(tokens.map((token) => [token.name, token.counts, token.isPresent, token.note])).toEqual([
-      ['n1', true, true, ''],
-      ['n2', true, false, 'missing'],
-      ['n3', false, true, 'given up'],
-      ['Disk 1', true, true, 'on n1, epoch 4'],
-    ]);
-  });
-  test.each([
-    [
-      {
-        ...WITNESS,
-        HostNode: null,
-        Epoch: null,
-        DynamicWeight: 0,
-        Healthy: false,
-        Why: 'not usable',
-      },
-      'not held by any node; not usable',
-    ],
-    [{ ...WITNESS, Healthy: false }, 'last on n1, epoch 4'],
-    [{ ...WITNESS, DynamicWeight: 0, Why: 'not needed' }, 'on n1, epoch 4; not needed'],
-  ])('%j is noted as %s', (witness, note) =>
-    expect(voteTokens(quorumWith({ Witness: witness })).at(-1)?.note).toBe(note),
-  );
-  test('has no witness token without a witness', () =>
-    expect(voteTokens(quorumWith({ Witness: null })).every((token) => token.kind === 'node')).toBe(
-      true,
-    ));
-});
 
 describe('votesAt', () => {
   const votes = { Votes: 3, Needed: 2, Voters: ['n1', 'n2', 'witness'] };
@@ -149,89 +110,6 @@ describe('votesAt', () => {
   });
   test('shows an earlier time', () =>
     expect(votesAt(quorumWith({ Present: 2 }), history, 999).Present).toBe(3));
-});
-
-describe('partitions', () => {
-  const lab = (cut: string[], processes: Record<string, string> = {}): Lab => {
-    const names = ['n1', 'n2', 'n3', 'n4'];
-    const links = names.flatMap((from) =>
-      names.filter((to) => cut.includes(`${from}${to}`)).map((to) => [from, to]),
-    );
-    const result = parseLab({
-      Nodes: names.map((Name) => ({ Name, Process: processes[Name] ?? 'running' })),
-      Faults: { Links: links },
-    });
-    if (result === null) throw new Error('the fixture must be a valid lab');
-    return result;
-  };
-
-  const halves = ['n1n3', 'n1n4', 'n2n3', 'n2n4'];
-  const Sites = [{ Name: 'A', Nodes: ['n1', 'n4'], Witness: false, Down: false }];
-  test.each<[string, Lab | null, string[]]>([
-    ['a cluster without a lab', null, ['n1,n2,n3,n4']],
-    ['a dead node', lab([], { n1: 'stopped' }), ['n1,n2,n3,n4']],
-    ['an isolated node', lab(['n2n1', 'n2n3', 'n2n4']), ['n1,n3,n4', 'n2']],
-    ['a dead node beyond a cut', lab(halves, { n4: 'stopped' }), ['n1,n2', 'n3,n4']],
-    ['a site and other nodes', { ...lab([]), Sites }, ['n1,n4', 'n2,n3']],
-  ])('the sides in the picture of %s', (_, labState, expected) => {
-    const sides = divideNodes(['n1', 'n2', 'n3', 'n4'], labState);
-    expect(sides.map(({ nodes }) => nodes.join())).toEqual(expected);
-  });
-
-  // The voters are n1, n2 and the disk.
-  test.each([
-    [['n1', 'n2'], 'n1,disk'],
-    [['n2', 'n3'], 'n2'],
-    [['n3'], ''],
-  ])('the nodes %j show the votes of their best side', (nodes, expected) => {
-    const sides = [
-      { Nodes: ['n1', 'n4'], Present: ['n1', 'witness'] },
-      { Nodes: ['n2'], Present: ['n2'] },
-    ];
-    const votes = ballotOf(nodes, sides, quorumWith({}))?.votes ?? [];
-    const reachable = votes.filter((vote) => vote.isReachable).map((vote) => vote.label);
-    expect(reachable.join()).toBe(expected);
-  });
-
-  test.each([
-    ['three partitions', [...halves, 'n1n2'], []],
-    ['a cut within one side', ['n1n3'], ['n3']],
-  ])('the cuts that are listed under n1 in the picture of %s', (_, cuts, expected) => {
-    const sides = divideNodes(['n1', 'n2', 'n3', 'n4'], lab(cuts));
-    expect(undrawnCuts(lab(cuts), sides, 'n1')).toEqual(expected);
-  });
-
-  test.each([
-    ['a cut between its own nodes', ['n1', 'n2'], ['n1n2'], true],
-    ['a cut from another site', ['n1', 'n2'], ['n3n2'], false],
-    ['no nodes', [], [], false],
-    ['all nodes', ['n1', 'n2', 'n3', 'n4'], [], false],
-  ])('whether a site with %s is known to be connected', (_, nodes, cuts, expected) =>
-    expect(isKnownConnected(lab(cuts), nodes)).toBe(expected),
-  );
-
-  test.each<[string, Lab, string]>([
-    ['nothing cut', lab([]), 'n1+n2+n3+n4'],
-    ['a cut in one direction separates', lab(['n1n4', 'n4n2', 'n3n4']), 'n1+n2+n3 | n4'],
-    [
-      'nodes connected through a third are one partition',
-      lab(['n1n3', 'n1n4', 'n2n4']),
-      'n1+n2+n3+n4',
-    ],
-    ['two and two', lab(['n1n3', 'n1n4', 'n2n3', 'n2n4']), 'n1+n2 | n3+n4'],
-    [
-      'frozen and stopped nodes are in no partition',
-      lab([], { n1: 'frozen', n4: 'stopped' }),
-      'n2+n3',
-    ],
-    ['nobody runs', lab([], { n1: 'stopped', n2: 'stopped', n3: 'stopped', n4: 'stopped' }), ''],
-  ])('%s', (_, labState, expected) =>
-    expect(
-      findPartitions(labState)
-        .map((nodes) => nodes.join('+'))
-        .join(' | '),
-    ).toBe(expected),
-  );
 });
 
 describe('parsing an incomplete quorum response', () => {

@@ -30,6 +30,8 @@ pub struct GroupView {
     pub persistent_state: u32,
     /// Node names, the most preferred first.
     pub preferred_owners: Vec<String>,
+    /// The common property Priority: 3000 is High, 2000 Medium, 1000 Low, and 0 No Auto Start.
+    pub priority: u32,
     /// Names of the groups and group sets that it waits for when it starts.
     pub depends_on: Vec<String>,
     /// The group set that it belongs to.
@@ -87,6 +89,7 @@ impl GroupView {
                 .iter()
                 .map(|n| lookup::node_name(state, *n))
                 .collect(),
+            priority: group.config.priority,
             depends_on: sorted_names(state, state.providers(&Object::Group(group.id))),
             group_set: state.group_set_of(group.id).and_then(|set| state.name_of(&set).ok()),
             moving: group

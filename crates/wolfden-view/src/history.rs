@@ -18,6 +18,7 @@ mod availability;
 mod builder;
 mod claims;
 mod commands;
+mod connections;
 mod events;
 mod fold;
 mod headline;
@@ -45,14 +46,15 @@ pub use self::events::{Assignment, Event, NodeDelay, Silence, TimedEvent};
 pub use self::nodes::Votes;
 pub use self::observer::{NodeObserver, StateObserver};
 pub use self::output::{
-    CutSpan, Headline, HeadlineSeverity, History, Incident, IncidentCause, IncidentKind,
-    IncidentPhase, IncidentStep, NamedKind, NodeLane, NodeSpan, NodeStatus, Outage, QuorumSpan,
-    QuorumStatus, ResourceLane, RoleLane, RoleSpan, RoleStatus, Side, SidesSpan, Text, TextPart,
-    WitnessSpan, WitnessStatus,
+    BallotSpan, Countdown, CutSpan, Headline, HeadlineSeverity, History, Incident, IncidentCause,
+    IncidentKind, IncidentPhase, IncidentStep, NamedKind, NodeLane, NodeSpan, NodeStatus, Outage,
+    QuorumSpan, QuorumStatus, ResourceLane, RoleLane, RoleSpan, RoleStatus, Side, SidesSpan, Text,
+    TextPart, WitnessSpan, WitnessStatus,
 };
 pub use self::record::{
-    Cuts, Delay, Fact, FailureDecision, Member, MemberState, Membership, NodeRecords, NodeReport,
-    Process, Record, RecordCursor, Replicated, Role, RoleResource, StopReason, Version, Witness,
+    Cuts, Delay, Fact, FailureDecision, Heartbeats, Member, MemberState, Membership, NodeRecords,
+    NodeReport, Process, Record, RecordCursor, Replicated, Role, RoleResource, StopReason, Version,
+    Witness,
 };
 pub use self::recorder::Recorder;
 pub use self::text::format_duration;

@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 use wolfden_api::Refusal;
 use wolfden_api::codes::win32;
 use wolfden_api::link::LinkQuality;
+use wolfden_engine::Topology;
 
 use crate::active_faults::ActiveFaults;
 use crate::states::ProcessState;
@@ -119,6 +120,21 @@ pub struct SiteLinkView {
     pub to: String,
     #[cfg_attr(feature = "schema", schema(value_type = LinkQualitySchema))]
     pub quality: LinkQuality,
+}
+
+impl SiteLinkView {
+    /// The links that have a delay or lose messages.
+    #[must_use]
+    pub fn all<Node: Ord + Clone, Device: Ord + Clone>(
+        sites: &Topology<Node, Device>,
+    ) -> Vec<SiteLinkView> {
+        let view = |(from, to, quality): (&str, &str, _)| SiteLinkView {
+            from: from.into(),
+            to: to.into(),
+            quality,
+        };
+        sites.links().map(view).collect()
+    }
 }
 
 /// The delay and loss of a link, in each direction. Omitted fields are 0.

@@ -236,6 +236,9 @@ fn missing_reach(state: &ClusterState, reports: &ReachReports) -> Vec<(NodeId, R
     reports
 }
 
+/// Why dynamic quorum has taken the vote of a node that has left.
+pub(crate) const NOT_UP: &str = "not up";
+
 /// `None` if the node has a vote.
 pub(crate) fn why_node_has_no_vote(votes: &Votes, node: &Node, is_up: bool) -> Option<String> {
     let has_weight = votes.nodes.get(&node.id).is_some_and(|vote| vote.weight);
@@ -246,7 +249,7 @@ pub(crate) fn why_node_has_no_vote(votes: &Votes, node: &Node, is_up: bool) -> O
     } else if !has_weight {
         "NodeWeight 0"
     } else if !is_up {
-        "not up"
+        NOT_UP
     } else {
         "vote removed to keep the total odd"
     };

@@ -5,7 +5,6 @@
 //! memory. Everything behind these functions also runs natively.
 
 pub mod meaning;
-mod node_votes;
 mod quorum;
 pub mod request;
 pub mod session;

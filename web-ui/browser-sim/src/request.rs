@@ -18,7 +18,6 @@ use wolfden_view::role::{PropertyTables, RoleChange};
 use wolfden_view::simulation::Conditions;
 
 use crate::meaning::{Meaning, PageNames};
-use crate::node_votes;
 use crate::session::Session;
 
 #[derive(Deserialize)]
@@ -89,8 +88,6 @@ enum SimulatorRequest {
     },
     /// Returns the run as a scenario file, and its log.
     Export,
-    /// Returns, for each node, the votes that it reaches and what runs on it.
-    NodeVotes,
     /// Returns the words of the scenario language. Needs no session, like the next two.
     Keywords,
     /// Returns the words that may follow the beginning of a script.
@@ -184,9 +181,6 @@ fn dispatch(request: SimulatorRequest, slot: &mut Option<Session>) -> Result<Jso
         SimulatorRequest::Snapshot => Ok(require_session(slot)?.snapshot()),
         SimulatorRequest::History => to_json(&require_session(slot)?.runner.history()),
         SimulatorRequest::Get { path } => require_session(slot)?.get(&path),
-        SimulatorRequest::NodeVotes => {
-            to_json(&require_session(slot)?.runner.world_ref().map(node_votes::all_nodes))
-        }
         SimulatorRequest::Keywords => {
             to_json(&wolfden_sim::scenario::keywords().collect::<Vec<_>>())
         }

@@ -83,6 +83,7 @@ impl Session {
 
         json!({
             "Sites": world.site_views(),
+            "SiteLinks": world.site_link_views(),
             "Nodes": members.into_iter().map(node).collect::<Vec<_>>(),
             "EvictedNodes": evicted.iter().map(|machine| &machine.name).collect::<Vec<_>>(),
             "Faults": world.named_faults(),

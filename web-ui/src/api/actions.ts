@@ -360,6 +360,24 @@ export function setSiteLink(site: string, other: string | null, cut: boolean): A
   return command(label, label, [cut ? 'lab cut site' : 'lab restore site', ...ends]);
 }
 
+/** Replaces the one-way delay, the jitter and the packet loss of the link between two sites. */
+export function setLinkQuality(
+  site: string,
+  other: string,
+  { latencyMs, jitterMs, lossPercent }: Record<'latencyMs' | 'jitterMs' | 'lossPercent', number>,
+): Action {
+  const values = [
+    ...(latencyMs > 0 ? ['latency', `${latencyMs}ms`] : []),
+    ...(jitterMs > 0 ? ['jitter', `${jitterMs}ms`] : []),
+    ...['loss', `${lossPercent}%`],
+  ];
+  const hint = `Set the delay and the packet loss between ${site} and ${other}`;
+  return command('Apply', hint, ['lab link', site, other, ...values]);
+}
+
+export const restoreNetwork = (): Action =>
+  command('Restore all', 'Restore every link and cable', ['lab restore all']);
+
 export const cutWitness = (): Action =>
   command('Cut witness', 'Disconnect all nodes from the witness', ['lab cut witness']);
 

@@ -129,6 +129,8 @@ export interface Lab {
   /** The resources, such as the witness, whose device no node can reach. */
   CutDevices?: string[];
   Sites?: Site[];
+  /** The links between sites that have a delay or lose packets. */
+  SiteLinks?: Schemas['SiteLinkView'][];
   /** `CutOn`: the networks, if the link is cut on some networks only. */
   Links: { From: string; To: string; Cut: boolean; CutOn?: string[] }[];
 }

@@ -23,15 +23,18 @@
   const isLive = $derived(
     cluster.connection.kind === 'live' && !cluster.isUnreachable && !cluster.quorumLost,
   );
-  const problems = $derived<Partial<Record<Section, { count: number; text: string }>>>({
+  const problems = $derived<
+    Partial<Record<Section, { count: number; text: string; isWarning?: boolean }>>
+  >({
     Roles: {
       count: unhealthyRoles().filter(({ name }) => !isSystemGroup(name)).length,
       text: 'unhealthy',
     },
-    Nodes: { count: unhealthyNodes().length, text: 'unhealthy' },
+    Nodes: { count: unhealthyNodes().length, text: 'unhealthy', isWarning: true },
     Types: {
       count: sim.isActive || playground.isStandalone !== false ? 0 : libraryFindings.serious.length,
       text: 'findings',
+      isWarning: true,
     },
     Quorum: { count: Number(cluster.quorumLost), text: 'problem' },
   });
@@ -87,7 +90,7 @@
     {#each Object.entries(SECTIONS) as [name, href] (name)}
       {@const problem = problems[name as Section]}
       <a {href} aria-current={name === section ? 'page' : undefined} data-testid="nav-{name}">
-        {name}{#if problem?.count}<span class="badge">
+        {name}{#if problem?.count}<span class="badge" class:warning={problem.isWarning}>
             {problem.count}<span class="sr-only"> {problem.text}</span>
           </span>{/if}
       </a>

@@ -1,9 +1,5 @@
-<!--
-  The board of the live or simulated cluster. Many roles are summarized, and many nodes become a
-  map.
--->
+<!-- The lanes of the live or simulated cluster. Many roles are summarized. -->
 <script lang="ts">
-  import { untrack } from 'svelte';
   import { cluster } from '../stores/cluster.svelte';
   import { timeline } from '../stores/timeline.svelte';
   import { ui } from '../stores/ui.svelte';
@@ -14,20 +10,21 @@
   import { href } from '../ui/routes';
   import { compareNames } from '../ui/format';
   import Icon from '../ui/Icon.svelte';
-  import ClientRows from './ClientRows.svelte';
+  import type { LabClient } from './client-results';
+  import ClientTrack from './ClientTrack.svelte';
   import { classifyRole, summarizeGroups, type RoleKind } from './group-summaries';
   import GroupRow from './GroupRow.svelte';
-  import GroupsByNodeGrid from './GroupsByNodeGrid.svelte';
   import GroupSummaryRow from './GroupSummaryRow.svelte';
-  import { labClient } from './lab-client.svelte';
   import NodeRow from './NodeRow.svelte';
+  import RoleFilters from './RoleFilters.svelte';
 
   interface Props {
-    /** Only names, states and lanes, and no system groups. */
+    /** Only names and lanes, and no system groups. */
     compact?: boolean;
     onlyRole?: string;
+    client?: LabClient | null;
   }
-  let { compact = false, onlyRole }: Props = $props();
+  let { compact = false, onlyRole, client = null }: Props = $props();
 
   /** Above this, roles are summarized by outcome. */
   const MAX_ROLE_ROWS = 40;
@@ -36,18 +33,14 @@
   let limit = $state(50);
   let filter = $state<RoleKind | 'all'>('all');
 
-  const isLiveLab = $derived(cluster.simulated === null && cluster.lab !== null);
-  $effect(() => (isLiveLab ? untrack(() => labClient.start()) : undefined));
-  const client = $derived(isLiveLab ? labClient.results : null);
-
   const isEmpty = (lane: RoleLane) => spanAt(lane.Spans, timeline.at)?.State === 'Empty';
   const isSelected = (lane: RoleLane) => ui.isSelected('Group', lane.Name);
   const hasManyRoles = $derived(onlyRole === undefined && timeline.roles.length > MAX_ROLE_ROWS);
-  const hasMap = $derived(hasManyRoles || (onlyRole === undefined && timeline.hasManyNodes));
+  const hasFilters = $derived(hasManyRoles || (onlyRole === undefined && timeline.hasManyNodes));
   const roles = $derived(
     timeline.roles.filter((lane) => {
       if (onlyRole !== undefined && lane.Name !== onlyRole) return false;
-      if (!hasMap || filter === 'all') return true;
+      if (!hasFilters || filter === 'all') return true;
       return classifyRole(lane, timeline.incident, timeline.at) === filter;
     }),
   );
@@ -86,15 +79,11 @@
 {#if cluster.history === null}
   <p class="waiting"><Icon name="dots" /> Waiting for the cluster to respond.</p>
 {:else}
-  {#if hasMap}<GroupsByNodeGrid {filter} onFilter={(next) => (filter = next)} />{/if}
-  <HistoryBoard view={timeline} {compact} {systemGroups}>
+  {#if hasFilters}<RoleFilters {filter} onFilter={(next) => (filter = next)} />{/if}
+  <HistoryBoard view={timeline} {compact}>
     {#snippet nodeRows()}
       {#each nodes as lane (lane.Name)}
-        {#if compact}<NodeLaneRow
-            view={timeline}
-            {lane}
-            data-testid="node-{lane.Name}"
-          />{:else}<NodeRow {lane} />{/if}
+        {#if compact}<NodeLaneRow view={timeline} {lane} />{:else}<NodeRow {lane} />{/if}
       {/each}
     {/snippet}
     {#snippet afterRolesTitle()}
@@ -108,12 +97,22 @@
         </a>{/if}
     {/snippet}
     {#snippet roleRows()}
+      {#if client !== null}
+        <div class="board-row" data-testid="client-row">
+          <div class="name">
+            <a
+              class="name-link"
+              href={href(['client'])}
+              title="Writes to {client.Group} {Math.round(1000 / client.IntervalMs)} times a second"
+            >
+              {client.Group} client
+            </a>
+          </div>
+          <ClientTrack {client} />
+        </div>
+      {/if}
       {#each rows as lane (lane.Id)}
-        {#if compact}<RoleLaneRow
-            view={timeline}
-            {lane}
-            data-testid="group-{lane.Name}"
-          />{:else}<GroupRow {lane} />{/if}
+        {#if compact}<RoleLaneRow view={timeline} {lane} />{:else}<GroupRow {lane} />{/if}
       {/each}
       {#each summaries ?? [] as summary (summary.key)}<GroupSummaryRow {summary} />{/each}
       {#if roles.length === 0}<p class="note">No roles.</p>{/if}
@@ -124,7 +123,7 @@
           </button>
         </p>
       {/if}
-      {#if client !== null}<ClientRows {client} />{/if}
+      {#each systemGroups as lane (lane.Id)}<GroupRow {lane} />{/each}
       {#if !compact && summaries === null && empty.length > 0}
         <p class="note">
           <button
@@ -139,7 +138,6 @@
         </p>
       {/if}
     {/snippet}
-    {#snippet systemRow(lane)}<GroupRow {lane} />{/snippet}
   </HistoryBoard>
 {/if}
 

@@ -1,15 +1,15 @@
 <!--
-  The first page: the headline, the board, the cluster's picture and the incidents. At `#/client`,
-  it shows the demo client's page instead.
+  The first page: the headline, the stage, the lanes and the incidents. At `#/client`, it shows the
+  demo client's page instead.
 -->
 <script lang="ts">
-  import BoardPicture from '../picture/BoardPicture.svelte';
-  import { MAX_PICTURE_NODES } from '../picture/picture';
+  import { untrack } from 'svelte';
   import BranchBar from '../sim/components/BranchBar.svelte';
   import FaultComparison from '../sim/components/FaultComparison.svelte';
   import ForecastVerdict from '../sim/components/ForecastVerdict.svelte';
   import Player from '../sim/components/Player.svelte';
   import { sim } from '../sim/sim.svelte';
+  import BoardStage from '../stage/BoardStage.svelte';
   import { appearance } from '../stores/appearance.svelte';
   import { cluster } from '../stores/cluster.svelte';
   import { router } from '../stores/router.svelte';
@@ -18,160 +18,111 @@
   import IncidentSteps from '../timeline/IncidentSteps.svelte';
   import { href } from '../ui/routes';
   import Board from './Board.svelte';
-  import IncidentFooter from './IncidentFooter.svelte';
   import ClientPage from './ClientPage.svelte';
+  import IncidentFooter from './IncidentFooter.svelte';
   import { keepFocus } from './keep-focus';
+  import { labClient } from './lab-client.svelte';
   import StatusHeader from './StatusHeader.svelte';
+  import StepStrip from './StepStrip.svelte';
 
-  /** With more node columns, the board needs the full width. */
-  const MAX_NODES_BESIDE_EXPLANATION = 5;
-  const MAX_PRESENTED_NODES_BESIDE_EXPLANATION = 3;
+  const isLiveLab = $derived(cluster.simulated === null && cluster.lab !== null);
+  $effect(() => (isLiveLab ? untrack(() => labClient.start()) : undefined));
+  const client = $derived(isLiveLab ? labClient.results : null);
 
-  const nodeCount = $derived(timeline.nodes.length);
-  const hasSites = $derived(cluster.sites.length > 0);
-  const fitsPicture = $derived(nodeCount > 0 && nodeCount <= MAX_PICTURE_NODES);
-  /** In a presentation, the picture takes the board's place, and the board follows further down. */
-  const isPresented = $derived(appearance.isPresenting && fitsPicture);
-  /** Sites need the board's width. Any other picture appears with the explanation. */
-  const hasWidePicture = $derived(isPresented || (hasSites && fitsPicture));
-  const isSideBySide = $derived(
-    isPresented
-      ? nodeCount <= MAX_PRESENTED_NODES_BESIDE_EXPLANATION
-      : nodeCount <= MAX_NODES_BESIDE_EXPLANATION,
+  const hint = $derived(
+    cluster.lab === null ? '' : 'Kill a node to see a failover explained step by step.',
   );
-
-  const hint = $derived.by(() => {
-    if (cluster.lab === null) return '';
-    return isPresented
-      ? 'Click any part of the picture to break or restore it.'
-      : 'Kill a node to see a failover explained step by step.';
-  });
 </script>
+
+{#snippet player()}
+  {#if sim.isActive}<Player zeroAt={sim.isClusterCopy ? timeline.incident?.From : undefined} />{/if}
+{/snippet}
 
 <div {@attach keepFocus}>
   {#if router.path[0] === 'client'}
     <ClientPage />
   {:else}
-    <StatusHeader hasVotes={!isPresented} />
+    <StatusHeader />
     {#if sim.isActive}<BranchBar />{/if}
-    <div
-      class="stage"
-      class:side-by-side={isSideBySide}
-      class:presented={isPresented}
-      class:asked={sim.question !== null}
-    >
-      <div class="lanes">
-        {#if hasWidePicture}<div class="picture"><BoardPicture /></div>{/if}
-        {#if !isPresented}<Board />{/if}
-        {#if sim.isActive}<Player
-            zeroAt={sim.isClusterCopy ? timeline.incident?.From : undefined}
-          />{/if}
-      </div>
-      {#if cluster.history !== null}
-        <div class="explanation">
-          {#if fitsPicture && !hasWidePicture}<BoardPicture compact />{/if}
-          <IncidentSteps view={timeline} {hint}>
-            {#snippet link(incident)}
-              <a
-                class="link"
-                href={href(['log'], { incident: incident.Number })}
-                data-testid="raw-log"
-              >
-                Events
-              </a>
-            {/snippet}
-            {#snippet footer(incident)}
-              {#if !sim.isActive && !isPresented}<IncidentFooter {incident} />{/if}
-            {/snippet}
-          </IncidentSteps>
-          {#if !isPresented || sim.isActive}<ForecastVerdict />{/if}
+    <div class="parts" class:simulated={sim.isActive}>
+      <BoardStage />
+      {#if appearance.isPresenting && cluster.history !== null}
+        <StepStrip {client} />
+        {@render player()}
+        {#if sim.isActive}<ForecastVerdict />{/if}
+      {:else}
+        <div class="below-stage">
+          <div><Board {client} />{@render player()}</div>
+          {#if cluster.history !== null}
+            <div class="explanation">
+              {#if sim.isActive}<ForecastVerdict />{/if}
+              <IncidentSteps view={timeline} {hint}>
+                {#snippet link(incident)}
+                  <a
+                    class="link"
+                    href={href(['log'], { incident: incident.Number })}
+                    data-testid="raw-log"
+                  >
+                    Events
+                  </a>
+                {/snippet}
+                {#snippet footer(incident)}
+                  {#if !sim.isActive}<IncidentFooter {incident} />{/if}
+                {/snippet}
+              </IncidentSteps>
+            </div>
+          {/if}
         </div>
+        {#if !sim.isActive}<ForecastVerdict />{/if}
+        {#if cluster.history !== null}<IncidentList view={timeline} />{/if}
       {/if}
     </div>
-    {#if isPresented}<Board compact />
-      {#if !sim.isActive}<div class="below-board"><ForecastVerdict /></div>{/if}{/if}
-    {#if cluster.history !== null}<div class="more-incidents">
-        <IncidentList view={timeline} />
-      </div>{/if}
     {#if sim.isActive && sim.isClusterCopy}<FaultComparison />{/if}
   {/if}
 </div>
 
 <style>
-  .stage {
+  .parts,
+  .below-stage,
+  .explanation {
     display: grid;
     grid-template-columns: minmax(0, 1fr);
-    gap: 0.75rem;
+    gap: 0.5rem;
+  }
+  .parts {
     margin: 0 var(--gutter) 0.25rem;
   }
-  .lanes {
+  .parts > :global(*) {
     --gutter: 0;
   }
-  .picture {
-    display: grid;
-    margin-bottom: 0.5rem;
+  /* The player needs the room. */
+  .simulated {
+    --stage-bay: 6.25rem;
   }
-  .presented {
-    row-gap: 0.25rem;
-    margin-bottom: 0.75rem;
-  }
+  /* In one column, the story comes before the lanes. */
   .explanation {
-    display: contents;
-  }
-  /* The picture comes first only where it leaves the steps on the screen. */
-  .explanation > :global(figure) {
-    order: 1;
-  }
-  /* The answer to a what-if must be visible without scrolling. */
-  .asked .explanation > :global(:last-child) {
     order: -1;
   }
-  .more-incidents > :global(*) {
-    margin: 0.75rem var(--gutter);
-  }
-  @media (min-width: 1200px) {
-    .side-by-side {
-      --name: 10rem;
-      grid-template-columns: minmax(0, 1fr) clamp(23rem, 28%, 34rem);
-      align-items: start;
+  @media (min-width: 1100px) {
+    .below-stage {
+      grid-template-columns: minmax(0, 1fr) clamp(23rem, 33%, 36rem);
     }
-    .side-by-side :global(.board) {
-      --place: calc(max(3, var(--columns) * 0.9) * var(--col));
-    }
-    /* The height that the top bar, the header and the command bar leave. A longer explanation
-     * scrolls. */
-    .side-by-side .explanation {
+    /* It is as high as the lanes, and a longer explanation scrolls. */
+    .explanation {
+      contain: size;
+      order: 0;
       display: flex;
       flex-direction: column;
-      gap: 0.5rem;
       position: sticky;
       top: 0.5rem;
-      max-height: max(20rem, 100dvh - 14.5rem);
+      min-height: 15rem;
+      max-height: calc(100dvh - 4rem);
       font-size: 0.8125rem;
       line-height: 1.35;
     }
-    .presented.side-by-side {
-      grid-template-columns: minmax(0, 1fr) 23rem;
-    }
-    .presented.side-by-side .picture {
-      min-height: 17rem;
-    }
-    .presented.side-by-side .explanation {
-      max-height: calc(100dvh - 12.5rem);
-    }
-    .side-by-side .explanation > :global(.panel) {
+    .explanation > :global(.panel) {
+      flex: 1 1 0;
       overflow-y: auto;
-    }
-    .side-by-side:not(.asked) .explanation > :global(figure) {
-      order: 0;
-    }
-    .asked.side-by-side .explanation {
-      max-height: none;
-    }
-    /* The forecast shrinks before the numbered steps do. */
-    .side-by-side .explanation > :global(.panel + .panel) {
-      flex-shrink: 10000;
-      min-height: 5rem;
     }
   }
 </style>

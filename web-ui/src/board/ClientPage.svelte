@@ -1,7 +1,7 @@
 <!-- The page of the lab's client: a description, its counts and the outages that it measured. -->
 <script lang="ts">
-  import { untrack } from 'svelte';
   import { sim } from '../sim/sim.svelte';
+  import BoardStage from '../stage/BoardStage.svelte';
   import { href } from '../ui/routes';
   import { formatCount, formatDuration, formatTime } from '../ui/format';
   import NameLink from '../ui/NameLink.svelte';
@@ -18,10 +18,6 @@
   };
 
   const client = $derived(sim.isActive ? null : labClient.results);
-
-  // `Board` normally polls the client, but is not rendered until the first results have arrived.
-  const isAwaited = $derived(client === null && !sim.isActive);
-  $effect(() => (isAwaited ? untrack(() => labClient.start()) : undefined));
 
   function headline(results: LabClient, isFailing: boolean) {
     const damage = describeDamage(results);
@@ -67,7 +63,8 @@
     {#if isFailing && client.Unverified > 0}{formatCount(client.Unverified, 'entry', 'entries')} could
       not be read back yet.{/if}
   </PageHeader>
-  <Board onlyRole={client.Group} />
+  <div class="page-body"><BoardStage /></div>
+  <Board onlyRole={client.Group} {client} />
   <div class="columns" style:--split="minmax(0, 1fr)">
     <section class="panel" aria-labelledby="client-outages">
       <header>

@@ -26,22 +26,12 @@
   const isOpen = $derived(ui.isSelected('Group', name));
   const outage = $derived(outageAt(lane, timeline.at));
   const url = $derived(sim.isActive ? null : group?.Addresses?.find(({ Url }) => Url != null)?.Url);
-
-  const drag = {
-    targets: () =>
-      (group === undefined ? [] : moveTargets(group, cluster.nodes))
-        .filter(({ disabled }) => disabled === undefined)
-        .map(({ key }) => key),
-    onDrop: (node: string) => void ui.perform(moveGroup(name, node)),
-  };
 </script>
 
 <RoleLaneRow
   view={timeline}
   {lane}
-  drag={cluster.canAct ? drag : undefined}
   class={{ selected: isOpen }}
-  data-testid="group-{name}"
   data-state={group?.State}
   data-owner={group?.OwnerNode}
   data-core={group?.Core}
@@ -105,7 +95,7 @@
     flex: none;
     place-items: center;
     width: 1.5rem;
-    height: 1.5rem;
+    height: var(--row);
     color: var(--soft);
   }
 </style>

@@ -56,7 +56,6 @@
 <div
   class="board-row"
   class:tall={hasCurve}
-  class:slim={isOpen}
   data-testid="summary-{summary.key}"
   data-count={summary.members.length}
 >

@@ -1,6 +1,5 @@
 <!--
-  The button that kills or starts a node, and the node's menu. Any other fault is in the menu, and
-  has a button only to undo it.
+  A node's button and its menu. The button kills the node or, after a fault, undoes that fault.
 -->
 <script lang="ts">
   import {
@@ -12,8 +11,9 @@
     thawNode,
   } from '../api/actions';
   import type { ClusterNode } from '../api/types';
-  import { isDisconnected, nodeMenu, toggleConnection } from '../app/object-menus';
+  import { isDisconnected, linkMenu, nodeMenu, toggleConnection } from '../app/object-menus';
   import { cluster } from '../stores/cluster.svelte';
+  import { timeline } from '../stores/timeline.svelte';
   import ActionButton from '../ui/ActionButton.svelte';
   import ActionMenu from '../ui/ActionMenu.svelte';
 
@@ -21,12 +21,14 @@
 
   const name = $derived(node.Name);
   const labNode = $derived(cluster.labNode(name));
+  const links = $derived(timeline.hasManyNodes ? [] : linkMenu(cluster.nodes, name));
 </script>
 
 <div class="controls">
   {#if labNode === undefined}
     <ActionButton
       action={node.State === 'Paused' ? resumeNode(name, 'Immediate') : pauseNode(name, true)}
+      text={node.State === 'Paused' ? 'Resume' : 'Drain'}
       object={name}
     />
   {:else}
@@ -35,13 +37,17 @@
     {@const power = isStopped ? start : killNode(name)}
     {#if labNode.Process === 'frozen'}
       <ActionButton action={thawNode(name)} object={name} testid="thaw-{name}" />
-    {/if}
-    {#if isDisconnected(name)}
+    {:else if isDisconnected(name) && !isStopped}
       <ActionButton action={toggleConnection(name)} object={name} testid="connect-{name}" />
+    {:else}
+      <ActionButton action={power} object={name} testid="{power.label.toLowerCase()}-{name}" />
     {/if}
-    <ActionButton action={power} object={name} testid="{power.label.toLowerCase()}-{name}" />
   {/if}
-  <ActionMenu object={name} testid="node-menu-{name}" items={nodeMenu(node)} />
+  <ActionMenu
+    object={name}
+    testid="node-menu-{name}"
+    items={[...nodeMenu(node), ...links.map((item, i) => ({ ...item, startsSection: i === 0 }))]}
+  />
 </div>
 
 <style>
@@ -58,12 +64,7 @@
   }
   /* A button keeps its width when its label changes. */
   .controls > :global(.btn:not(.bare)) {
-    min-width: 3.25rem;
+    min-width: 2.875rem;
     border-color: var(--line-strong);
-  }
-  @media (max-width: 700px) {
-    .controls > :global(.btn:not(.bare)) {
-      display: none;
-    }
   }
 </style>

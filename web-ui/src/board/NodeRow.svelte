@@ -1,39 +1,22 @@
-<!-- A node's row on the dashboard, with its controls and details. -->
+<!-- A node's row on the dashboard, with its details. -->
 <script lang="ts">
   import { cluster } from '../stores/cluster.svelte';
   import { timeline } from '../stores/timeline.svelte';
   import { ui } from '../stores/ui.svelte';
   import type { NodeLane } from '../timeline/history';
   import NodeLaneRow from '../timeline/NodeLaneRow.svelte';
+  import NodeControls from './NodeControls.svelte';
   import NodePanel from './panels/NodePanel.svelte';
   import RowToggle from './RowToggle.svelte';
-  import NodeControls from './NodeControls.svelte';
 
   let { lane }: { lane: NodeLane } = $props();
 
   const name = $derived(lane.Name);
   const node = $derived(cluster.node(name));
-  const labNode = $derived(cluster.labNode(name));
   const isOpen = $derived(ui.isSelected('Node', name));
-  const isDraining = $derived(node?.DrainStatus === 'InProgress');
-
-  const note = $derived.by(() => {
-    if (labNode?.Trouble) return 'did not start';
-    if (labNode?.StorageCut) return 'storage cut';
-    return isDraining ? 'draining' : undefined;
-  });
 </script>
 
-<NodeLaneRow
-  view={timeline}
-  {lane}
-  {note}
-  class={{ selected: isOpen }}
-  title={labNode?.Trouble}
-  data-testid="node-{name}"
-  data-state={node?.State}
-  data-process={labNode?.Process}
->
+<NodeLaneRow view={timeline} {lane} isSelected={isOpen}>
   {#snippet afterName()}
     <RowToggle
       {name}
@@ -41,8 +24,9 @@
       testid="open-{name}"
       onclick={() => ui.toggle({ Kind: 'Node', Name: name })}
     />
+    <!-- The map of a large cluster has no room for buttons. -->
+    {#if node !== undefined && timeline.hasManyNodes}<NodeControls {node} />{/if}
   {/snippet}
-  {#if node !== undefined}<NodeControls {node} />{/if}
 </NodeLaneRow>
 {#if isOpen && node !== undefined}
   <section class="detail" aria-label="Node {name}" data-testid="panel">

@@ -58,10 +58,12 @@
         style:left="{50 * (segment.left + segment.right)}%"
       ></i>{/if}{/each}
   {#each labels as label (label.text)}
+    {@const isBefore = label.left > 50}
     <span
       class="at"
       style:top="calc({label.top}% - {label.top === 100 ? 0.75 : 0}rem)"
-      style:right="{100 - label.left}%"
+      style:left={isBefore ? undefined : `${label.left}%`}
+      style:right={isBefore ? `${100 - label.left}%` : undefined}
     >
       {label.text} <b>{formatDuration(label.ms)}</b>
     </span>

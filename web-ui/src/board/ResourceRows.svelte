@@ -35,7 +35,7 @@
   {@const laneState = timeline.isUnknown ? 'Unknown' : spanAt(lane?.Spans, timeline.at)?.State}
   {@const style = ROLE_STYLES[laneState ?? 'Unknown']}
   <div
-    class="board-row slim selected resource-row"
+    class="board-row selected resource-row"
     role="group"
     aria-label="Resource {name}"
     data-testid="resource-{name}"
@@ -67,9 +67,6 @@
 {/each}
 
 <style>
-  .board-row {
-    border-top-color: transparent;
-  }
   .board-row > .name {
     padding-left: 1.75rem;
     font-size: 0.8125rem;

@@ -27,7 +27,7 @@
     display: flex;
     flex: 1 0 1.5rem;
     align-items: center;
-    height: 1.75rem;
+    height: var(--row);
     color: var(--faint);
   }
 </style>

@@ -1,12 +1,12 @@
-<!-- The top of the board: the headline, the vote meter and the main buttons. -->
+<!-- The top of the board: the headline and the main buttons. -->
 <script lang="ts">
-  import { killNode, onlineGroup, rebuildNode, resumeNode, startNode } from '../api/actions';
-  import { clearFaults } from '../api/admin-actions';
+  import { killNode } from '../api/actions';
   import ForceQuorum from '../quorum/ForceQuorum.svelte';
-  import VoteMeter from '../quorum/VoteMeter.svelte';
+  import FaultTolerance from '../sim/components/FaultTolerance.svelte';
   import WhatIfQuestions from '../sim/components/WhatIfQuestions.svelte';
   import { forecasts } from '../sim/forecasts.svelte';
   import { sim } from '../sim/sim.svelte';
+  import { appearance } from '../stores/appearance.svelte';
   import { cluster } from '../stores/cluster.svelte';
   import { timeline } from '../stores/timeline.svelte';
   import HeadlineText from '../timeline/HeadlineText.svelte';
@@ -17,10 +17,11 @@
   import Icon from '../ui/Icon.svelte';
   import { describeDamage, isVerifiedAfterOutage } from './client-results';
   import { labClient } from './lab-client.svelte';
-  import { failedRoles, faultyResources, pausedNodes, resetLab } from './reset';
+  import { currentRepairs } from './repairs';
+  import { faultyResources, resetLab } from './reset';
 
-  /** `hasVotes` is false if the cluster's picture shows the votes instead. */
-  let { hasVotes }: { hasVotes: boolean } = $props();
+  /** Further repairs are in the menus of their objects. */
+  const MAX_OTHER_REPAIRS = 2;
 
   /** The client's counts describe the present, so they are hidden for any other time. */
   const client = $derived(
@@ -86,37 +87,46 @@
     timeline.isUnknown || ['Lost', 'Unknown'].includes(timeline.quorum?.State ?? ''),
   );
   const incident = $derived(timeline.incident);
+  const isRewound = $derived(cluster.rewoundTo !== null && !sim.isActive);
 
-  /** The main button kills the node with the most roles, and then starts that node again. */
+  const repairs = $derived(
+    timeline.isUnknown && cluster.lab === null ? [] : currentRepairs(timeline.history.Incidents),
+  );
+  /** The main button undoes the latest fault or, if there is none, kills the busiest node. */
   const mainAction = $derived.by(() => {
-    const nodes = cluster.lab?.Nodes ?? [];
-    const stopped = nodes.find((node) => node.Process === 'stopped');
-    if (stopped !== undefined) {
-      const start = stopped.NeedsRebuild ? rebuildNode : startNode;
-      return { node: stopped.Name, action: start(stopped.Name), icon: 'play' };
-    }
+    if (repairs[0] !== undefined) return repairs[0];
 
     const roleCount = (node: string) => timeline.roleCounts.get(node) ?? 0;
-    const [busiest] = nodes.map((node) => node.Name).sort((a, b) => roleCount(b) - roleCount(a));
+    const names = (cluster.lab?.Nodes ?? []).map((node) => node.Name);
+    const [busiest] = names.sort((a, b) => roleCount(b) - roleCount(a));
     if (busiest === undefined) return null;
-    return { node: busiest, action: killNode(busiest), icon: 'bolt' };
+    return { text: `Kill ${busiest}`, action: killNode(busiest), icon: 'bolt' };
   });
+  const otherRepairs = $derived(
+    repairs
+      .slice(1)
+      .filter((repair) => repair.hasOwnButton)
+      .slice(0, MAX_OTHER_REPAIRS),
+  );
+
+  /** An injected fault is not part of the cluster's state, so its removal must be announced. */
+  const refreshForecasts = () => faulty.length > 0 && forecasts.invalidate();
 </script>
 
 <section class="head" data-testid="head" data-quorum={lacksQuorum ? 'lost' : 'kept'}>
   <HeadlineText view={timeline} {headline} heading="h1">
     {#snippet more()}
       {#if hasLostNothing}The {client?.Group} client <b>lost no data</b>.{/if}
+      {#if sim.isActive && !sim.isClusterCopy}
+        <b class="scenario-name" data-testid="scenario-name">
+          This is the simulated cluster from “{sim.title}”.
+        </b>
+      {/if}
+      {#if isRewound}<b>Showing the cluster at {formatTime(timeline.shownAt)}.</b>{/if}
+      {#if !lacksQuorum && !appearance.isPresenting}<FaultTolerance />{/if}
     {/snippet}
   </HeadlineText>
-  {#if hasVotes && cluster.hasSnapshot && !timeline.isUnknown && cluster.quorum !== null}
-    <VoteMeter quorum={cluster.quorum} />
-  {/if}
-  <div class="header-controls">
-    {#if mainAction !== null}
-      {@const { node, action, icon } = mainAction}
-      <ActionButton {action} {icon} text="{action.label} {node}" testid="main-action" main />
-    {/if}
+  <div class="page-actions">
     {#if !sim.isActive && incident !== undefined}
       <button
         type="button"
@@ -135,53 +145,36 @@
         testid="heal-all"
         onAccepted={() => forecasts.invalidate()}
       />{/if}
-    {#if sim.isActive && !sim.isClusterCopy}
-      <b class="scenario-name" data-testid="scenario-name">
-        This is the simulated cluster from “{sim.title}”.
-      </b>
-    {/if}
-    {#if cluster.rewoundTo !== null && !sim.isActive}
-      <span>Showing the cluster at {formatTime(cluster.rewoundTo)}.</span>
+    {#if isRewound}
       <button
         type="button"
-        class="btn"
+        class="btn main"
         data-testid="back-to-now"
         onclick={() => (cluster.rewoundTo = null)}
       >
         <Icon name="back" size={13} />Back to now
       </button>
-    {:else if lacksQuorum && cluster.lab !== null && !timeline.isUnknown}
-      {#if !cluster.isUnreachable}<ForceQuorum />{/if}
-      {#if sim.isActive}<WhatIfQuestions />{/if}
-    {:else if !timeline.isUnknown}
-      {#if !sim.isActive}
-        {#each pausedNodes().slice(0, 3) as name (name)}
-          <ActionButton
-            action={resumeNode(name)}
-            text="Resume {name}"
-            icon="play"
-            testid="headline-resume-{name}"
-          />
+    {:else}
+      {#if lacksQuorum && cluster.lab !== null && !timeline.isUnknown}
+        {#if !cluster.isUnreachable}<ForceQuorum />{/if}
+        {#if sim.isActive}<WhatIfQuestions />{/if}
+      {:else if !timeline.isUnknown}
+        {#each otherRepairs as { action, text, icon } (text)}
+          <ActionButton {action} {text} {icon} onAccepted={refreshForecasts} />
         {/each}
-        {#each faulty.slice(0, 3) as name (name)}
-          <ActionButton
-            action={clearFaults(name)}
-            text="Clear faults in {name}"
-            icon="heal"
-            testid="clear-faults-{name}"
-            onAccepted={() => forecasts.invalidate()}
-          />
-        {/each}
-        {#each failedRoles().slice(0, 3) as name (name)}
-          <ActionButton
-            action={onlineGroup(name)}
-            text="Start {name}"
-            icon="play"
-            testid="retry-{name}"
-          />
-        {/each}
+        <WhatIfQuestions />
       {/if}
-      <WhatIfQuestions />
+      {#if mainAction !== null}
+        {@const { action, text, icon } = mainAction}
+        <ActionButton
+          {action}
+          {text}
+          {icon}
+          testid="main-action"
+          main
+          onAccepted={refreshForecasts}
+        />
+      {/if}
     {/if}
   </div>
   {#if sim.problem !== null && !sim.isActive}<p class="error-text" role="alert">
@@ -191,42 +184,50 @@
 
 <style>
   .head {
-    gap: 0.25rem 1.5rem;
-    padding-block: 0.375rem 0.5rem;
+    gap: 0.5rem 1rem;
+    padding-block: 0.5rem;
   }
-  .header-controls {
-    grid-column: 1 / -1;
-    min-height: 1.75rem;
-    margin: 0;
+  .page-actions {
+    justify-content: end;
+    gap: 0.375rem;
+    max-width: 40vw;
   }
-  .header-controls > :global(.main) {
+  .page-actions > :global(.btn) {
     height: auto;
-    min-height: 1.75rem;
+    min-height: 2.25rem;
   }
-  .scenario-name {
+  .head .scenario-name {
     color: var(--sim);
   }
-  /* The header has room for all but the longest headlines, so that the board does not move. */
-  @media (min-width: 1200px) {
+  /* The header has room for all but the longest headlines, so that the stage does not move. */
+  @media (min-width: 1100px) {
     .head {
-      grid-template-rows: minmax(5.75rem, auto);
-    }
-    :global(html[data-present]) .head {
-      grid-template-rows: minmax(4.625rem, auto);
-      column-gap: 0;
+      grid-template-rows: minmax(4rem, auto);
+      padding-block: 0.3125rem;
     }
     .head > :global(.state) {
       grid-template-columns: auto minmax(0, 1fr);
-      align-self: start;
       row-gap: 0;
     }
+    .head :global(.sign) {
+      grid-row: span 2;
+    }
     .head :global(h1) {
-      font-size: 1.375rem;
+      font-size: 1.4375rem;
     }
     .head :global(.state p) {
       max-width: none;
       font-size: 0.875rem;
-      line-height: 1.3;
+      line-height: 1.25;
+    }
+  }
+  @media (max-width: 1099px) {
+    .head {
+      grid-template-columns: minmax(0, 1fr);
+    }
+    .page-actions {
+      justify-content: start;
+      max-width: none;
     }
   }
 </style>

@@ -1,7 +1,9 @@
 /** What the lab's client has measured, and how it is worded and drawn. */
 import type { Schemas } from '../api/types';
+import type { StageClient } from '../stage/ClientCard.svelte';
 import type { TimeAxis } from '../timeline/time-axis';
 import { formatCount } from '../ui/format';
+import { href } from '../ui/routes';
 
 /** `GET /lab/client`; the fields are described at `ClientView` in `wolfden-view`. */
 export type LabClient = Schemas['ClientView'];
@@ -45,6 +47,42 @@ export function describeReadBack({ Outages, Unverified, IntervalMs }: LabClient)
   return Unverified === 0
     ? 'all writes verified'
     : `${Unverified.toLocaleString('en')} not yet verified`;
+}
+
+/** The client as the stage shows it at a time, which is Infinity for the present. */
+export function describeClient(
+  client: LabClient,
+  requests: readonly ClientRequest[],
+  time: number,
+  isStale: boolean,
+): StageClient {
+  const isFailing = requests.findLast(({ at }) => at <= time)?.node === null;
+  const counts = [
+    { label: 'acknowledged', count: client.Acknowledged, isBad: false },
+    { label: 'failed', count: client.Failed, isBad: isFailing },
+    { label: 'lost', count: client.Lost, isBad: client.Lost > 0 },
+    { label: 'duplicated', count: client.Duplicated, isBad: client.Duplicated > 0 },
+  ];
+  // A count that the client does not measure must not be shown as 0.
+  const measured = counts.slice(0, { Probe: 2, Command: 3, Ledger: 4 }[client.Kind]);
+
+  let note = client.Kind === 'Probe' ? 'probe only' : describeReadBack(client);
+  if (client.Acknowledged === 0) note = 'no response yet';
+  if (isStale) note = 'the lab is not responding';
+  const isPast = time !== Infinity;
+
+  return {
+    role: client.Group,
+    target:
+      client.Kind === 'Ledger'
+        ? (/\/\/([^:/]+)/.exec(client.Target)?.[1] ?? client.Group)
+        : client.Group,
+    href: href(['client']),
+    node: requests.findLast(({ at, node }) => at <= time && node !== null)?.node ?? undefined,
+    isFailing,
+    counts: isPast ? [] : measured,
+    note: isPast ? 'counts are kept only for the present' : note,
+  };
 }
 
 /** The least distance between two strokes, and between two crosses, in pixels. */

@@ -12,7 +12,7 @@
   import { href } from '../ui/routes';
   import Icon from '../ui/Icon.svelte';
   import { scenarioText } from './bundled-scenarios';
-  import LessonPicture from './LessonPicture.svelte';
+  import LessonStage from './LessonStage.svelte';
   import {
     answerScript,
     MAX_TASK_ACTIONS,
@@ -197,7 +197,7 @@
           <button type="button" class="link" onclick={() => show(text)}>Restore the lesson</button>
         </p>
       {/if}
-      <LessonPicture
+      <LessonStage
         {lesson}
         announced={current.answer === null ? lesson.announced : {}}
         actions={canAct ? lesson.task.actions : []}

@@ -13,6 +13,7 @@
   import { decodeLink, encodeLink } from '../sim/share-link';
   import { sim } from '../sim/sim.svelte';
   import { router } from '../stores/router.svelte';
+  import BoardStage from '../stage/BoardStage.svelte';
   import { timeline } from '../stores/timeline.svelte';
   import HeadlineText from '../timeline/HeadlineText.svelte';
   import { STARTER_SCRIPT, type Scenario } from './bundled-scenarios';
@@ -183,6 +184,7 @@
       {#if errors.length > 0}<p class="soft">Showing the last version that had no errors.</p>{/if}
       <div class="headline"><HeadlineText view={timeline} /></div>
       <BranchBar />
+      <div class="stage-frame"><BoardStage /></div>
       <Board />
       <Player />
       <RunDetails />
@@ -195,6 +197,10 @@
     display: grid;
     grid-template-columns: 28rem minmax(0, 1fr);
     min-height: calc(100dvh - 3rem - 4px);
+  }
+  .stage-frame {
+    --stage-bay: 6.25rem;
+    margin: 0 var(--gutter) 0.5rem;
   }
   .script {
     display: grid;

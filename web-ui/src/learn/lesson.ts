@@ -12,12 +12,12 @@ export interface Lesson {
   summary: string;
   /** The file in `examples/scenarios` whose cluster the lesson uses, without its extension. */
   scenario: string;
-  /** The nodes on the left of the picture, and those on the right. */
+  /** The nodes on the left of the stage, and those on the right. */
   sides: readonly (readonly string[])[];
   witness: 'disk' | 'share' | null;
   introduction: readonly string[];
   question: string;
-  /** What the picture announces while the question is open, by `Target`. */
+  /** What the stage announces while the question is open, by `Target`. */
   announced: Readonly<Record<Target, string>>;
   /** The scenario lines that the question is about. */
   steps: readonly string[];
@@ -26,7 +26,7 @@ export interface Lesson {
   task: Task;
 }
 
-/** A part of the picture: the name of a node, `witness` or `link`. */
+/** A part of the stage: the name of a node, `witness` or `link`. */
 export type Target = string;
 
 /** A statement that is true if all its conditions hold. Each condition becomes an `expect` line. */
@@ -58,7 +58,7 @@ export interface Task {
 export interface TaskAction {
   label: string;
   lines: readonly string[];
-  /** The part of the picture that also offers this action. */
+  /** The part of the stage that also offers this action. */
   target: Target | null;
 }
 

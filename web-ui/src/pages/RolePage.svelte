@@ -10,6 +10,7 @@
   import { cluster } from '../stores/cluster.svelte';
   import { router } from '../stores/router.svelte';
   import ActionMenu from '../ui/ActionMenu.svelte';
+  import { formatPriority } from '../ui/format';
   import Icon from '../ui/Icon.svelte';
   import NodeName from '../ui/NodeName.svelte';
   import NotFound from '../ui/NotFound.svelte';
@@ -35,6 +36,7 @@
   {@const status = roleStatus(group)}
   <PageHeader {...describeStatus(name, status)}>
     The owner node is <NodeName name={status.node} />.
+    {#if group.Priority !== undefined}Its priority is <b>{formatPriority(group.Priority)}</b>.{/if}
     {#if failed !== undefined}
       <a href={objectHref('Resource', failed.Name)}>Why did {failed.Name} fail?</a>
     {/if}

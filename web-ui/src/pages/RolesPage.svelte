@@ -13,6 +13,7 @@
     formatDependencies,
     formatDuration,
     formatTime,
+    formatPriority,
   } from '../ui/format';
   import Icon from '../ui/Icon.svelte';
   import NameLink from '../ui/NameLink.svelte';
@@ -90,8 +91,12 @@
       <thead>
         <tr>
           <th>Role or resource</th><th>State</th><th>Owner Node</th><th class="optional">
-            Address
-          </th><th class="optional"> Type </th><th class="optional"> Dependencies </th>
+            Priority
+          </th><th class="optional"> Address </th><th class="optional"> Type </th><th
+            class="optional"
+          >
+            Dependencies
+          </th>
           <th class="optional">Preferred Owners</th><th class="optional right">
             Last outage
           </th><th>
@@ -124,6 +129,7 @@
                 name={status.node}
               />{#each status.alsoOn ?? [] as node (node)}{' and '}<NodeName name={node} />{/each}
             </td>
+            <td class="optional">{formatPriority(group.Priority)}</td>
             <td class="optional"><RoleAddresses {group} /></td>
             <td class="optional faint">{formatCount(group.Resources.length, 'resource')}</td>
             <td class="optional">{(group.DependsOn ?? []).join(' and ')}</td>
@@ -151,7 +157,7 @@
               <th scope="row"><NameLink kind="Resource" name={resource.Name} /></th>
               <td><StateLabel {...resourceStatus(resource)} /></td>
               <td></td>
-              <td class="optional"></td>
+              <td class="optional" colspan="2"></td>
               <td class="optional">
                 <NameLink kind="ResourceType" name={resource.ResourceType} />
               </td>
@@ -169,7 +175,7 @@
           {/each}
         {:else}
           <tr>
-            <td colspan="9" class="faint">
+            <td colspan="10" class="faint">
               {emptyText}
             </td>
           </tr>

@@ -1,4 +1,4 @@
-<!-- The Votes tab: the quorum model, each voter's status, and advice on other configurations. -->
+<!-- The Votes tab: the votes on the stage, advice on other configurations, and the details. -->
 <script lang="ts">
   import { QUORUM_MODELS, setClusterProperty, type QuorumModel } from '../api/actions';
   import type { Quorum, Voter, Witness } from '../api/types';
@@ -14,10 +14,8 @@
   import ForceQuorum from './ForceQuorum.svelte';
   import { shownSource } from './quorum-engine';
   import { router } from '../stores/router.svelte';
-  import BoardPicture from '../picture/BoardPicture.svelte';
-  import { MAX_PICTURE_NODES } from '../picture/picture';
+  import BoardStage from '../stage/BoardStage.svelte';
   import QuorumSettings from './QuorumSettings.svelte';
-  import VoteMeter from './VoteMeter.svelte';
 
   const quorum = $derived(cluster.quorum);
   const isKnown = $derived(!cluster.isUnreachable);
@@ -45,9 +43,10 @@
     return isDegraded ? 'warn' : 'good';
   }
 
-  function headerTitle({ Present, Votes, Needed }: Quorum): string {
+  function headerTitle({ FixQuorum }: Quorum): string {
     if (!isKnown) return 'No node is responding';
-    return `${Present} of ${Votes} ${Votes === 1 ? 'vote' : 'votes'} present, ${Needed} needed`;
+    if (cluster.quorumLost) return 'No node has quorum';
+    return FixQuorum === 1 ? 'Quorum is forced' : 'The cluster has quorum';
   }
 
   function modelName({ QuorumType, Witness }: Quorum): string | undefined {
@@ -85,16 +84,16 @@
     data-host={witness?.HostNode ?? ''}
   >
     <PageHeader
-      tone={headerTone(Present < Votes || quorum.FixQuorum === 1)}
+      tone={headerTone(
+        Present < Votes || quorum.FixQuorum === 1 || quorum.Voters.some(({ Up }) => !Up),
+      )}
       title={headerTitle(quorum)}
     >
       {modelName(quorum)}{#if quorum.FixQuorum === 1}, <b>
           forced on {quorum.ForcedBy}
         </b>{/if}.
-      {#if isKnown && cluster.quorumLost}<b>
-          No node has quorum.
-        </b>{:else if isKnown && quorum.FixQuorum === 1}{timeline.headline?.Title}{/if}
-      {#snippet below()}
+      {#if isKnown && !cluster.quorumLost && quorum.FixQuorum === 1}{timeline.headline?.Title}{/if}
+      {#snippet actions()}
         <button
           type="button"
           class="btn"
@@ -105,81 +104,83 @@
         </button>
         <ForceQuorum />
       {/snippet}
-      {#snippet actions()}
-        <VoteMeter {quorum} hasLink={false} />
-      {/snippet}
     </PageHeader>
     {#if router.query.has('configure')}<QuorumSettings
         {quorum}
         onclose={() => router.setQuery({ configure: null })}
       />{/if}
     <div class="page-body">
-      {#if timeline.nodes.length <= MAX_PICTURE_NODES}<BoardPicture />{/if}
-      <div class="columns">
-        <section class="panel">
-          <header><h2>Voters</h2></header>
-          <table class="table">
-            <thead><tr><th>Name</th><th>Current Vote</th><th>Details</th></tr></thead>
-            <tbody>
-              {#each quorum.Voters as voter (voter.Node)}
-                <tr data-testid="voter-{voter.Node}">
-                  <th scope="row"><NodeName name={voter.Node} /></th>
-                  <td class:error-text={isKnown && voter.Vote > 0 && !voter.Up}>
-                    {voteText(voter.Vote > 0, voter.Up)}
-                  </td>
-                  <td class="wrap">
-                    {voter.Why ?? describeAbsence(voter)}
-                  </td>
-                </tr>
-              {/each}
-              {#if witness !== null}
-                <tr data-testid="voter-witness">
-                  <th scope="row">
-                    <NameLink kind="Resource" name={witness.Resource} />
-                    {#if !/witness/i.test(witness.Resource)}<small>witness</small>{/if}
-                  </th>
-                  <td class:error-text={isKnown && witness.DynamicWeight > 0 && !witness.Healthy}>
-                    {voteText(witness.DynamicWeight > 0, witness.Healthy)}
-                  </td>
-                  <td class="wrap">
-                    {witness.Why ? `${witness.Why}.` : ''}
-                    <a href="#/quorum/arbitration">
-                      {describeHolder(witness)}
-                    </a>
-                  </td>
-                </tr>
-              {/if}
-            </tbody>
-          </table>
-        </section>
-        <section class="panel">
-          <header>
-            <h2>Quorum status</h2>
-            {#if !isKnown}
-              <span>at the last update</span>
-            {:else if !quorum.Quorate}
-              <span>according to {cluster.info?.AnsweredBy}, which may be out of date</span>
-            {/if}
-          </header>
-          <ul class="findings" data-testid="quorum-explanation">
-            {#each quorum.Explanation as sentence, i (i)}
-              <li>{sentence}</li>
-            {:else}
-              <li>
-                No explanation is available, because the dashboard received outdated cluster
-                information from a node.
-              </li>
-            {/each}
-          </ul>
-          <p class="panel-note">
-            This summary only counts votes. <a href="#/quorum/validate">Validate Cluster</a> simulates
-            each failure.
-          </p>
-        </section>
-      </div>
+      <BoardStage isQuorumPage />
       {#if simulator.isAvailable}
         {#key configuration}<AdvicePanel source={shownSource} />{/key}
       {/if}
+      <details>
+        <summary data-testid="counting-details">How the votes are counted</summary>
+        <div class="columns">
+          <section class="panel">
+            <header><h2>Voters</h2></header>
+            <table class="table">
+              <thead><tr><th>Name</th><th>Current Vote</th><th>Details</th></tr></thead>
+              <tbody>
+                {#each quorum.Voters as voter (voter.Node)}
+                  <tr data-testid="voter-{voter.Node}">
+                    <th scope="row"><NodeName name={voter.Node} /></th>
+                    <td class:warning-text={isKnown && voter.Vote > 0 && !voter.Up}>
+                      {voteText(voter.Vote > 0, voter.Up)}
+                    </td>
+                    <td class="wrap">
+                      {voter.Why ?? describeAbsence(voter)}
+                    </td>
+                  </tr>
+                {/each}
+                {#if witness !== null}
+                  <tr data-testid="voter-witness">
+                    <th scope="row">
+                      <NameLink kind="Resource" name={witness.Resource} />
+                      {#if !/witness/i.test(witness.Resource)}<small>witness</small>{/if}
+                    </th>
+                    <td
+                      class:warning-text={isKnown && witness.DynamicWeight > 0 && !witness.Healthy}
+                    >
+                      {voteText(witness.DynamicWeight > 0, witness.Healthy)}
+                    </td>
+                    <td class="wrap">
+                      {witness.Why ? `${witness.Why}.` : ''}
+                      <a href="#/quorum/arbitration">
+                        {describeHolder(witness)}
+                      </a>
+                    </td>
+                  </tr>
+                {/if}
+              </tbody>
+            </table>
+          </section>
+          <section class="panel">
+            <header>
+              <h2>Quorum status</h2>
+              {#if !isKnown}
+                <span>at the last update</span>
+              {:else if !quorum.Quorate}
+                <span>according to {cluster.info?.AnsweredBy}, which may be out of date</span>
+              {/if}
+            </header>
+            <ul class="findings" data-testid="quorum-explanation">
+              {#each quorum.Explanation as sentence, i (i)}
+                <li>{sentence}</li>
+              {:else}
+                <li>
+                  No explanation is available, because the dashboard received outdated cluster
+                  information from a node.
+                </li>
+              {/each}
+            </ul>
+            <p class="panel-note">
+              This summary only counts votes. <a href="#/quorum/validate">Validate Cluster</a> simulates
+              each failure.
+            </p>
+          </section>
+        </div>
+      </details>
       <div>
         <button
           type="button"
@@ -200,3 +201,14 @@
     </div>
   </div>
 {/if}
+
+<style>
+  summary {
+    color: var(--soft);
+    cursor: pointer;
+  }
+  .columns {
+    align-items: start;
+    margin: 0.5rem 0 0;
+  }
+</style>

@@ -1,66 +1,7 @@
-/**
- * The votes that the vote meter shows. The service decides who has quorum; this only arranges what
- * it reports.
- */
+/** The votes at one time. The service decides who has quorum; this only arranges what it reports. */
 
-import type { Quorum, Voter, Witness } from '../api/types';
+import type { Quorum, Voter } from '../api/types';
 import { spanAt, type History } from '../timeline/history';
-
-/** The vote of a node or of the witness. */
-export interface VoteToken {
-  name: string;
-  kind: 'node' | 'witness';
-  /** The vote currently counts (dynamic weight above 0). */
-  counts: boolean;
-  /** The voter is up. */
-  isPresent: boolean;
-  /** Why the vote does not count, or where the witness is hosted. */
-  note: string;
-}
-
-/** The kind of witness, as one word for a diagram. */
-export function witnessLabel(witness: Witness | null): string {
-  if (witness?.Kind === 'Cloud') return 'cloud';
-  return witness?.Kind === 'FileShare' ? 'share' : 'disk';
-}
-
-/** More votes are drawn without their names. */
-export const MAX_NAMED_VOTES = 8;
-
-function voterNote(voter: Voter): string {
-  if (voter.Vote > 0) return voter.Up ? '' : 'missing';
-  return voter.Why ?? 'no vote';
-}
-
-/** The vote of each node, and of the witness. */
-export function voteTokens(quorum: Quorum): VoteToken[] {
-  const nodes = quorum.Voters.map((voter): VoteToken => ({
-    name: voter.Node,
-    kind: 'node',
-    counts: voter.Vote > 0,
-    isPresent: voter.Up,
-    note: voterNote(voter),
-  }));
-
-  const witness = quorum.Witness;
-  if (witness === null) return nodes;
-
-  const host = witness.HostNode;
-  const epoch = witness.Epoch == null ? '' : `, epoch ${witness.Epoch}`;
-  const location =
-    host == null ? 'not held by any node' : `${witness.Healthy ? 'on' : 'last on'} ${host}${epoch}`;
-  const counts = witness.DynamicWeight > 0;
-  return [
-    ...nodes,
-    {
-      name: witness.Resource,
-      kind: 'witness',
-      counts,
-      isPresent: witness.Healthy,
-      note: counts ? location : `${location}; ${witness.Why ?? 'no vote'}`,
-    },
-  ];
-}
 
 /** How a `QuorumSpan` names the witness. */
 export const WITNESS = 'witness';

@@ -1,5 +1,7 @@
 <!-- A scenario's run or a real cluster's logs, drawn as the dashboard draws a live cluster. -->
 <script lang="ts">
+  import { sceneOf } from '../stage/scene';
+  import Stage from '../stage/Stage.svelte';
   import HeadlineText from '../timeline/HeadlineText.svelte';
   import HistoryBoard from '../timeline/HistoryBoard.svelte';
   import { HistoryView } from '../timeline/history-view.svelte';
@@ -17,6 +19,7 @@
   const MAX_LINES = 500;
 
   const view = $derived(new HistoryView(new ReportSource(data)));
+  const scene = $derived(sceneOf(view));
   const groups = $derived(
     data.History.Roles.filter((lane) => lane.Spans.some((span) => span.State !== 'Empty')),
   );
@@ -58,19 +61,13 @@
   </p>
 {/if}
 <div class="report-headline"><HeadlineText {view} /></div>
-<HistoryBoard {view} {systemGroups}>
+<div class="report-stage"><Stage {scene} now={view.shownAt} /></div>
+<HistoryBoard {view}>
   {#snippet nodeRows()}
-    {#each data.History.Nodes as lane (lane.Name)}<NodeLaneRow
-        {view}
-        {lane}
-        data-testid="node-{lane.Name}"
-      />{/each}
+    {#each data.History.Nodes as lane (lane.Name)}<NodeLaneRow {view} {lane} />{/each}
   {/snippet}
   {#snippet roleRows()}
-    {#each roles as lane, i (i)}<RoleLaneRow {view} {lane} data-testid="group-{lane.Name}" />{/each}
-  {/snippet}
-  {#snippet systemRow(lane)}
-    <RoleLaneRow {view} {lane} data-testid="group-{lane.Name}" />
+    {#each [...roles, ...systemGroups] as lane, i (i)}<RoleLaneRow {view} {lane} />{/each}
   {/snippet}
 </HistoryBoard>
 <div class="below-board">
@@ -94,7 +91,8 @@
 
 <style>
   .log-summary,
-  .report-headline {
+  .report-headline,
+  .report-stage {
     margin: 0 var(--gutter) 1rem;
   }
   .log-summary {

@@ -4,6 +4,7 @@
 -->
 <script lang="ts">
   import { cluster } from '../stores/cluster.svelte';
+  import { PRIORITY_NAMES } from '../ui/format';
   import AddNodeButton from './AddNodeButton.svelte';
   import { placeOwner, RESTART_PROPERTIES, sharedProperty } from './draft';
   import { fromMs, naturalUnit } from './durations';
@@ -22,6 +23,7 @@
   }
   let { editor, role, edit }: Props = $props();
 
+  const PRIORITY = ['Priority'];
   const FAILOVER = ['FailoverThreshold', 'FailoverPeriod'];
   const FAILBACK = ['AutoFailbackType', 'FailbackWindowStart', 'FailbackWindowEnd'];
 
@@ -42,6 +44,8 @@
     valueOf(name) === '' ? fieldOf(name)?.Default : valueOf(name);
   const allowsRestart = $derived(effective('RestartAction') !== '0');
   const allowsFailback = $derived(effective('AutoFailbackType') === '1');
+
+  const priorityName = $derived(PRIORITY_NAMES[Number(effective('Priority'))] ?? '');
 
   const problemsOf = (names: readonly string[]) =>
     editor.problems.filter(
@@ -92,6 +96,8 @@
     <span class="push-right"><AddNodeButton /></span>
   </header>
   <div class="part">
+    <p class="prose">Priority: {@render input('Priority')} {priorityName}</p>
+    <Problems problems={problemsOf(PRIORITY)} />
     <OwnerSentence
       {role}
       onplace={(node, choice, before) =>
@@ -135,7 +141,9 @@
   <div class="part form">
     <FieldList
       title="Other role properties"
-      fields={groupFields.filter((field) => ![...FAILOVER, ...FAILBACK].includes(field.Name))}
+      fields={groupFields.filter(
+        (field) => ![...PRIORITY, ...FAILOVER, ...FAILBACK].includes(field.Name),
+      )}
       values={role.Properties}
       onchange={change}
       problemsOf={(name) => editor.problemsAt(null, 'Properties', name)}

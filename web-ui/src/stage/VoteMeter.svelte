@@ -3,96 +3,148 @@
   needed for quorum.
 -->
 <script lang="ts">
-  import type { Quorum } from '../api/types';
-  import { cluster } from '../stores/cluster.svelte';
-  import { href } from '../ui/routes';
-  import { MAX_NAMED_VOTES, voteTokens, witnessLabel, type VoteToken } from './votes';
+  import type { Snippet } from 'svelte';
+  import { formatCount, formatList } from '../ui/format';
+  import type { Ballot } from './ballot';
 
-  let { quorum, hasLink = true }: { quorum: Quorum; hasLink?: boolean } = $props();
+  /** `ballot` is undefined if the votes are not known. */
+  let { ballot, link }: { ballot: Ballot | undefined; link?: Snippet } = $props();
 
-  /** The states of a vote, in the order of their blocks. */
-  const PRESENT = 0;
-  const MISSING = 1;
-  const NOT_COUNTED = 2;
+  const MEANINGS = { present: 'vote present', missing: 'vote missing', none: 'no vote' };
 
-  function voteState(token: VoteToken): number {
-    if (!token.counts) return NOT_COUNTED;
-    return token.isPresent && !cluster.isUnreachable ? PRESENT : MISSING;
-  }
-
-  const labelOf = (token: VoteToken) =>
-    token.kind === 'witness' ? witnessLabel(quorum.Witness) : token.name;
-
-  const tokens = $derived(voteTokens(quorum).sort((a, b) => voteState(a) - voteState(b)));
-  const present = $derived(cluster.isUnreachable ? 0 : quorum.Present);
-  const spare = $derived(present - quorum.Needed);
-  const hasQuorum = $derived(!cluster.quorumLost && !cluster.isUnreachable);
-
-  const spareText = $derived.by(() => {
-    if (spare < 0) return `${-spare} more ${spare === -1 ? 'is' : 'are'} needed.`;
-    return spare === 0 ? 'None to spare.' : `${spare} to spare.`;
+  /** The block that holds the last vote of a majority, and how far into it that vote ends (0 to 1). */
+  const majority = $derived.by(() => {
+    let remaining = ballot?.needed ?? 0;
+    for (const block of ballot?.blocks ?? []) {
+      if (remaining <= block.voters.length) return { block, at: remaining / block.voters.length };
+      remaining -= block.voters.length;
+    }
+    return undefined;
   });
-
-  function tooltip({ name, counts, isPresent, note }: VoteToken): string {
-    let status = 'no vote';
-    if (counts) status = isPresent ? 'its vote counts' : 'its vote is missing';
-    return note === '' ? `${name}: ${status}` : `${name}: ${status}. ${note}`;
-  }
 </script>
 
 <div
-  class="votes"
+  class="meter"
+  class:lost={ballot?.isLost}
+  data-box="votes"
   data-testid="vote-meter"
-  data-present={quorum.Present}
-  data-needed={quorum.Needed}
-  data-votes={quorum.Votes}
+  data-present={ballot?.present}
+  data-needed={ballot?.needed}
+  data-votes={ballot?.total}
 >
-  {#if cluster.areVotesUnknown}
-    <div class="bar"></div>
-  {:else if tokens.length <= MAX_NAMED_VOTES}
-    <ul class="row" aria-label="Votes">
-      {#each tokens as token, i (token.kind + token.name)}
-        {@const isMissing = voteState(token) === MISSING}
+  <p class="count">
+    <b>{ballot?.isLost ? 'No quorum' : 'Quorum'}</b>
+    <span class="soft">
+      {ballot === undefined
+        ? 'unknown'
+        : `${ballot.present} of ${formatCount(ballot.total, 'vote')}`}
+    </span>
+    {@render link?.()}
+  </p>
+  {#if ballot !== undefined}
+    <ul aria-label="Votes">
+      {#each ballot.blocks as block (block.voters[0])}
+        {@const meaning = MEANINGS[block.state]}
         <li
-          class="vote-block"
-          class:no={!token.counts || (isMissing && !hasQuorum)}
-          class:lost={isMissing && hasQuorum}
-          data-testid="vote-{token.name}"
-          data-vote={token.counts ? 1 : 0}
-          data-present={token.isPresent}
-          title={tooltip(token)}
+          style:flex-grow={block.voters.length}
+          title="{formatList(block.voters, 'nodes')}: {meaning}"
+          data-testid="vote-{block.voters[0]}"
+          data-state={block.state}
         >
-          {labelOf(token)}
-          {#if i + 1 === quorum.Needed}
-            <span
-              class="majority-mark"
-              class:left={quorum.Needed === tokens.length}
-              data-t="{quorum.Needed} needed"
-              aria-hidden="true"
-            ></span>
+          <span class={block.state}>{block.label}<span class="sr-only">, {meaning}</span></span>
+          {#if majority?.block === block}
+            <i class:last={block === ballot.blocks.at(-1)} style:left="{100 * majority.at}%">
+              <small>{ballot.needed} needed</small>
+            </i>
           {/if}
         </li>
       {/each}
     </ul>
-  {:else}
-    <div
-      class="bar"
-      role="img"
-      aria-label="{present} of {quorum.Votes} votes, {quorum.Needed} needed"
-    >
-      <i class:full={present >= quorum.Votes} style:width="{(100 * present) / quorum.Votes}%"></i>
-      <span
-        class="majority-mark"
-        data-t="{quorum.Needed} needed"
-        style:left="{(100 * quorum.Needed) / quorum.Votes}%"
-      ></span>
-    </div>
+    <p class="note">{ballot.note}</p>
   {/if}
-  <p>
-    {#if cluster.areVotesUnknown}<b>The votes are unknown.</b>{:else}
-      <b>{present} of {quorum.Votes} {quorum.Votes === 1 ? 'vote' : 'votes'}.</b>
-      {spareText}
-    {/if}
-    {#if hasLink}<a class="link" href={href(['quorum'])} data-testid="quorum-open">Details</a>{/if}
-  </p>
 </div>
+
+<style>
+  .count {
+    display: flex;
+    flex-wrap: wrap;
+    align-items: baseline;
+    column-gap: 0.375rem;
+  }
+  .count > :global(a) {
+    margin-left: auto;
+    font-size: 0.75rem;
+  }
+  .lost .count b {
+    color: var(--bad);
+  }
+  ul {
+    display: flex;
+    flex-wrap: wrap;
+    gap: 1.125rem 0.25rem;
+    margin: 0.375rem 0 1.25rem;
+  }
+  li {
+    position: relative;
+    flex-basis: 0;
+  }
+  li > span {
+    position: relative;
+    z-index: 1;
+    display: grid;
+    align-content: center;
+    height: 100%;
+    min-height: 1.375rem;
+    padding: 0.0625rem 0.25rem;
+    border: 1.5px solid var(--ink);
+    border-radius: 0.25rem;
+    background: var(--ink);
+    color: var(--surface);
+    font-size: 0.75rem;
+    font-weight: 600;
+    line-height: 1.1;
+    text-align: center;
+  }
+  li > .missing {
+    border-color: currentColor;
+    background: var(--surface);
+    color: var(--warn);
+    text-decoration: line-through;
+  }
+  .lost li > .missing {
+    color: var(--bad);
+  }
+  li > .none {
+    border: 1.5px dashed var(--line-strong);
+    background: var(--surface);
+    color: var(--faint);
+    font-weight: 400;
+  }
+  i {
+    position: absolute;
+    inset-block: -0.25rem -1.125rem;
+    margin-left: calc(0.125rem - 1px);
+    border-left: 2px solid var(--ink);
+    font-style: normal;
+  }
+  small {
+    position: absolute;
+    inset: auto auto 0 0.3125rem;
+    line-height: 1rem;
+    white-space: nowrap;
+  }
+  .last small {
+    inset: auto 0.4375rem 0 auto;
+  }
+  small,
+  .note {
+    color: var(--soft);
+    font-size: 0.75rem;
+  }
+  /* Room for the usual sentences, so that the meter does not move. */
+  .note {
+    min-height: 2rem;
+    line-height: 1rem;
+    overflow-wrap: anywhere;
+  }
+</style>

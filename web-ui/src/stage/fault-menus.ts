@@ -1,39 +1,13 @@
-/** The menus that break and restore the parts of the cluster's picture. */
+/** The menus that break and restore the sites, the links between them and the witness. */
 import * as actions from '../api/actions';
 import { placeWitness } from '../api/lab-actions';
-import type { ClusterNode } from '../api/types';
-import { linkMenu, nodeMenu } from '../app/object-menus';
+import type { Lab } from '../api/types';
 import { cluster } from '../stores/cluster.svelte';
 import type { MenuItem } from '../ui/menu-items';
-import { nodeStatus } from '../ui/status';
-import { areSeparated, isKnownConnected, type SideMembers } from './sides';
-
-/** The items of a node's menu that a demonstration needs, in the order in which they are offered. */
-function nodeItemKeys(node: ClusterNode): string[] {
-  if (cluster.labNode(node.Name)?.Process === 'stopped') return ['start', 'network', 'storage'];
-
-  const faults = ['thaw', 'kill', 'freeze', 'network', 'storage'];
-  const { state } = nodeStatus(node);
-  if (state === 'Up') return [...faults, 'drain', 'stop'];
-  if (state === 'Paused') return [...faults, 'drain', 'failback', 'stop'];
-  return state === 'Down' ? ['start', ...faults] : faults;
-}
-
-export function nodeFaultMenu(name: string): MenuItem[] {
-  const node = cluster.node(name);
-  if (node === undefined) return [];
-
-  const possible = nodeMenu(node).filter((item) => item.disabled === undefined);
-  const items = nodeItemKeys(node).flatMap((key) => possible.filter((item) => item.key === key));
-  return [...items, ...linkMenu(cluster.nodes, name)].map((item, i) => ({
-    ...item,
-    startsSection: i === items.length,
-  }));
-}
 
 export function siteMenu(name: string): MenuItem[] {
   const site = cluster.sites.find(({ Name }) => Name === name);
-  if (site === undefined || cluster.lab === null) return [];
+  if (site === undefined) return [];
 
   const items: MenuItem[] = [
     site.Down
@@ -41,7 +15,7 @@ export function siteMenu(name: string): MenuItem[] {
       : { key: 'kill', icon: 'bolt', action: actions.killSite(name) },
     { key: 'cut', icon: 'plug', action: actions.setSiteLink(name, null, true) },
   ];
-  if (!isKnownConnected(cluster.lab, site.Nodes))
+  if ((site.CutFrom?.length ?? 0) > 0)
     items.push({ key: 'restore', icon: 'heal', action: actions.setSiteLink(name, null, false) });
   return items;
 }
@@ -49,7 +23,7 @@ export function siteMenu(name: string): MenuItem[] {
 export const isWitnessCut = (): boolean =>
   cluster.lab?.CutDevices?.some((device) => device === cluster.quorum?.QuorumResource) === true;
 
-/** Includes the faults of the witness's site if that site has no nodes, and thus no side. */
+/** Includes the faults of the witness's site if that site has no nodes, and is thus not drawn. */
 export function witnessMenu(): MenuItem[] {
   if (cluster.quorum?.Witness?.Resource === undefined) return [];
 
@@ -80,15 +54,21 @@ function witnessMoves(): MenuItem[] {
   ];
 }
 
-export function sideLinkMenu(near: SideMembers, far: SideMembers): MenuItem[] {
-  const cut = !areSeparated(cluster.lab, near.nodes, far.nodes);
-  const item = { key: 'toggle', icon: cut ? 'bolt' : 'heal' };
-  if (near.site !== undefined && far.site !== undefined)
-    return [{ ...item, action: actions.setSiteLink(near.site.Name, far.site.Name, cut) }];
-
-  const label = `${cut ? 'Cut' : 'Restore'} the links between these sides`;
-  const changes = near.nodes.flatMap((from) =>
-    far.nodes.map((to) => actions.setLink(from, to, cut)),
+export function siteLinkMenu(site: string, other: string, onEdit: () => void): MenuItem[] {
+  const isCut = cluster.sites.some(
+    ({ Name, CutFrom }) => Name === site && CutFrom?.includes(other),
   );
-  return [{ ...item, action: actions.combine(label, label, changes) }];
+  return [
+    {
+      key: 'toggle',
+      icon: isCut ? 'heal' : 'bolt',
+      action: actions.setSiteLink(site, other, !isCut),
+    },
+    { key: 'quality', icon: 'edit', label: 'Delay and packet loss…', onchoose: onEdit },
+  ];
 }
+
+/** Undefined for a link without delay and loss. */
+export const linkQuality = (lab: Lab | null, site: string, other: string) =>
+  lab?.SiteLinks?.find(({ From, To }) => [From, To].every((end) => end === site || end === other))
+    ?.Quality;

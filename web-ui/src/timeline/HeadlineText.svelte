@@ -6,7 +6,7 @@
     Healthy: { class: '', icon: 'check' },
     Warning: { class: 'warn', icon: 'warning' },
     Alarm: { class: 'alarm', icon: 'bolt' },
-    QuorumLost: { class: 'grey', icon: 'pause' },
+    QuorumLost: { class: 'alarm', icon: 'pause' },
     Unknown: { class: 'grey', icon: 'question' },
   };
   const NOT_KNOWN: Headline = {

@@ -115,7 +115,7 @@
   }
   input::-webkit-slider-thumb {
     width: 1.5rem;
-    height: 1.875rem;
+    height: var(--row);
     appearance: none;
   }
   input::-moz-range-thumb {

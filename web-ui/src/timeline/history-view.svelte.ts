@@ -12,10 +12,10 @@ import {
   type RoleLane,
   type TextPart,
 } from './history';
-import { MAX_NODE_COLUMNS, nodeColour } from './lane-layout';
+import { MAX_STAGE_NODES, nodeColour } from './lane-layout';
 import { buildAxis, busyPeriods, type Period, type TimeAxis } from './time-axis';
 
-export const RANGES = { incident: 'This incident', '5min': '5 min', all: 'All' } as const;
+export const RANGES = { incident: 'Incident', '5min': '5 min', all: 'All' } as const;
 export type Range = keyof typeof RANGES;
 const FIVE_MINUTES_MS = 300_000;
 const MAX_START_UP_MS = 30_000;
@@ -112,7 +112,7 @@ export class HistoryView {
     return names;
   });
 
-  hasManyNodes = $derived(this.nodes.length > MAX_NODE_COLUMNS);
+  hasManyNodes = $derived(this.nodes.length > MAX_STAGE_NODES);
 
   /** The groups at the time shown. */
   #groups = $derived(
@@ -222,7 +222,8 @@ export class HistoryView {
 
   /** An upper estimate of the room that a label of a lane needs, in pixels. */
   labelWidth(text: string): number {
-    return (0.46 * text.length + 0.75) * this.remPx;
+    const capitals = text.replace(/[^A-Z]/g, '').length;
+    return (0.46 * text.length + 0.1 * capitals + 0.75) * this.remPx;
   }
 
   /** Shows a time. Any time at or after the end returns the view to the present. */

@@ -42,6 +42,8 @@ interface StatusStyle {
   shape: Bar['style'] | 'gap' | null;
   isBad?: true;
 }
+export type RoleLook = 'online' | 'starting' | 'unavailable' | 'off' | 'unknown';
+
 export const NODE_STYLES: Record<NodeStatus, StatusStyle> = {
   Up: { label: 'Up', icon: 'check', shape: 'solid' },
   Paused: { label: 'Paused', icon: 'pause', shape: 'solid' },
@@ -55,40 +57,40 @@ export const NODE_STYLES: Record<NodeStatus, StatusStyle> = {
   Unknown: { label: 'Unknown', icon: 'question', shape: 'unknown' },
   Evicted: { label: 'Evicted', icon: 'minus', shape: null },
 };
-/** `token` is the class of the role's token. */
-export const ROLE_STYLES: Record<RoleStatus, StatusStyle & { token: string }> = {
-  Online: { label: 'Online', icon: 'check', shape: 'solid', token: '' },
-  Partial: { label: 'Partial', icon: 'warning', shape: 'solid', token: '' },
-  Stopping: { label: 'Stopping', icon: 'dots', shape: 'starting', token: 'starting' },
+/** `look` is that of the role's tile on the stage. */
+export const ROLE_STYLES: Record<RoleStatus, StatusStyle & { look: RoleLook }> = {
+  Online: { label: 'Online', icon: 'check', shape: 'solid', look: 'online' },
+  Partial: { label: 'Partial', icon: 'warning', shape: 'solid', look: 'online' },
+  Stopping: { label: 'Stopping', icon: 'dots', shape: 'starting', look: 'starting' },
   Unreachable: {
     label: 'Unreachable',
     icon: 'cross',
     shape: 'outline',
-    token: 'unavailable',
+    look: 'unavailable',
     isBad: true,
   },
-  Starting: { label: 'Starting', icon: 'dots', shape: 'starting', token: 'starting' },
+  Starting: { label: 'Starting', icon: 'dots', shape: 'starting', look: 'starting' },
   Unavailable: {
     label: 'Unavailable',
     icon: 'cross',
     shape: 'outline',
-    token: 'unavailable',
+    look: 'unavailable',
     isBad: true,
   },
-  Failed: { label: 'Failed', icon: 'cross', shape: 'outline', token: 'unavailable', isBad: true },
-  Offline: { label: 'Offline', icon: 'minus', shape: 'outline', token: 'off' },
-  Empty: { label: 'Empty', icon: 'minus', shape: 'outline', token: 'off' },
-  Unknown: { label: 'Unknown', icon: 'question', shape: 'unknown', token: 'unknown' },
-  Deleted: { label: 'Deleted', icon: 'minus', shape: null, token: 'off' },
+  Failed: { label: 'Failed', icon: 'cross', shape: 'outline', look: 'unavailable', isBad: true },
+  Offline: { label: 'Offline', icon: 'minus', shape: 'outline', look: 'off' },
+  Empty: { label: 'Empty', icon: 'minus', shape: 'outline', look: 'off' },
+  Unknown: { label: 'Unknown', icon: 'question', shape: 'unknown', look: 'unknown' },
+  Deleted: { label: 'Deleted', icon: 'minus', shape: null, look: 'off' },
 };
-export const QUORUM_STYLES: Record<QuorumStatus, StatusStyle> = {
+const QUORUM_STYLES: Record<QuorumStatus, StatusStyle> = {
   Kept: { label: 'Kept', icon: 'check', shape: 'solid' },
   Forced: { label: 'Forced', icon: 'warning', shape: 'solid' },
   InGrace: { label: 'Undecided', icon: 'dots', shape: 'outline' },
   Lost: { label: 'Lost', icon: 'cross', shape: 'gap', isBad: true },
   Unknown: { label: 'Unknown', icon: 'question', shape: 'unknown' },
 };
-export const WITNESS_STYLES: Record<WitnessStatus, StatusStyle> = {
+const WITNESS_STYLES: Record<WitnessStatus, StatusStyle> = {
   Held: { label: 'Held', icon: 'check', shape: 'solid' },
   Free: { label: 'Free', icon: 'minus', shape: 'outline' },
   Unknown: { label: 'Unknown', icon: 'question', shape: 'unknown' },
@@ -229,8 +231,8 @@ export const remPx = (): number => parseFloat(getComputedStyle(document.document
 export const nameWidthRem = (names: readonly string[]): number =>
   0.68 * Math.max(0, ...names.map((name) => name.length));
 
-/** Larger clusters are shown as a map instead of one column per node. */
-export const MAX_NODE_COLUMNS = 8;
+/** Larger clusters are shown as a map instead of machines. */
+export const MAX_STAGE_NODES = 8;
 const MAX_NODE_COLOURS = 6;
 
 /**

@@ -1,6 +1,6 @@
 <!-- A button for one action. On hover or focus it previews its command line in the command bar. -->
 <script lang="ts">
-  import { onDestroy } from 'svelte';
+  import { onDestroy, untrack } from 'svelte';
   import type { Action } from '../api/actions';
   import { cluster } from '../stores/cluster.svelte';
   import { ui } from '../stores/ui.svelte';
@@ -55,10 +55,17 @@
     ui.commandPreview = null;
   }
 
-  // A button that is removed under the pointer gets no `pointerleave` event.
-  onDestroy(() => {
+  function withdrawPreview(): void {
     if (preview !== null && ui.commandPreview === preview) hidePreview();
+  }
+
+  // The action may change while the button keeps the pointer or the focus.
+  $effect(() => {
+    if (action.command !== preview && preview !== null) untrack(withdrawPreview);
   });
+
+  // A button that is removed under the pointer gets no `pointerleave` event.
+  onDestroy(withdrawPreview);
 </script>
 
 <button

@@ -6,7 +6,7 @@
     bad: { class: 'alarm', icon: 'alert' },
     unknown: { class: 'grey', icon: 'question' },
     simulated: { class: 'sim', icon: 'play' },
-    neutral: { class: 'warn', icon: 'info' },
+    neutral: { class: 'neutral', icon: 'info' },
   };
   export type HeaderTone = keyof typeof TONES;
 </script>

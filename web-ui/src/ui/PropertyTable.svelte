@@ -23,14 +23,7 @@
   let section = $state<HTMLElement>();
   let draft = $state('');
 
-  /** Read-only properties are listed last. */
   const isReadOnly = (name: string) => properties?.[name]?.ReadOnly === true;
-  const names = $derived(
-    Object.keys(properties ?? {}).sort(
-      (a, b) => Number(isReadOnly(a)) - Number(isReadOnly(b)) || a.localeCompare(b),
-    ),
-  );
-
   const isDefault = (name: string) => {
     const property = properties?.[name];
     return (
@@ -39,6 +32,16 @@
       formatValue(property.Default) === formatValue(property.Value)
     );
   };
+
+  /** The priority is listed first, then what has been changed, and read-only properties last. */
+  function rank(name: string): number {
+    if (name === 'Priority') return 0;
+    if (isReadOnly(name)) return 3;
+    return isDefault(name) ? 2 : 1;
+  }
+  const names = $derived(
+    Object.keys(properties ?? {}).sort((a, b) => rank(a) - rank(b) || a.localeCompare(b)),
+  );
 
   /** Type, default, bounds and unit in one line. */
   function describeProperty(property: Property | undefined): string {
@@ -173,7 +176,7 @@
   }
   dl {
     display: grid;
-    grid-template-columns: minmax(0, 11fr) minmax(0, 9fr);
+    grid-template-columns: minmax(0, min(55%, 18rem)) minmax(0, 1fr);
     font-size: 0.78125rem;
   }
   dt,

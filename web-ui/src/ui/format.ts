@@ -211,3 +211,14 @@ export function parseValue(text: string, type: string | undefined, currentValue:
   if (numeric && /^\s*(-?\d+|0x[0-9a-fA-F]+)\s*$/.test(text)) return Number(text);
   return text;
 }
+
+export const PRIORITY_NAMES: Partial<Record<number, string>> = {
+  0: 'No Auto Start',
+  1000: 'Low',
+  2000: 'Medium',
+  3000: 'High',
+};
+
+/** A role's priority as Failover Cluster Manager names it, or its number if it has no name. */
+export const formatPriority = (priority: number | undefined): string =>
+  priority === undefined ? '' : (PRIORITY_NAMES[priority] ?? String(priority));

@@ -40,7 +40,10 @@ pub(super) fn notices(target: &Target) -> Result<String> {
     let dashboard = fs::read_to_string(root().join("web-ui/dist/.vite/license.md"));
     let dashboard =
         dashboard.context("the dashboard's licences are missing; run `cargo xtask web`")?;
-    Ok(format!("{page}\n{dashboard}"))
+    // The bundler lists only the packages whose scripts it includes.
+    let font =
+        fs::read_to_string(root().join("web-ui/node_modules/@fontsource-variable/inter/LICENSE"))?;
+    Ok(format!("{page}\n{dashboard}\n## Inter\n\n````text\n{font}\n````\n"))
 }
 
 /// The licence of each crate from a registry that these packages link, by `NAME-VERSION`.

@@ -715,10 +715,5 @@ fn site_views(sites: &Sites) -> (Vec<SiteView>, Vec<SiteLinkView>) {
         down: sites.is_down(name),
         cut_from: sites.cut_from(name),
     };
-    let links = sites.links().map(|(from, to, quality)| SiteLinkView {
-        from: from.into(),
-        to: to.into(),
-        quality,
-    });
-    (sites.sites().iter().map(site).collect(), links.collect())
+    (sites.sites().iter().map(site).collect(), SiteLinkView::all(sites))
 }

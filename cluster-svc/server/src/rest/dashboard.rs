@@ -135,6 +135,7 @@ fn media_type(name: &str) -> &'static str {
         Some("js") => "text/javascript",
         Some("css") => "text/css",
         Some("svg") => "image/svg+xml",
+        Some("woff2") => "font/woff2",
         Some("wasm") => "application/wasm",
         _ => UNKNOWN_TYPE,
     }

@@ -45,11 +45,11 @@ fn is_complete(headline: &Headline, moment: &Moment) -> bool {
         claims
             .any(|claim| matches!(claim, Claim::Nodes { status: stated, .. } if *stated == status))
     };
-    let has_trouble = has(Service::Down) || has(Service::Frozen);
     let is_severity_true = match headline.severity {
         HeadlineSeverity::Healthy => is_healthy(moment),
-        HeadlineSeverity::Warning => moment.has_quorum() && !has_trouble,
-        HeadlineSeverity::Alarm => moment.nodes.iter().any(|node| node.has_lease_or_grace),
+        HeadlineSeverity::Warning | HeadlineSeverity::Alarm => {
+            moment.nodes.iter().any(|node| node.has_lease_or_grace)
+        }
         HeadlineSeverity::QuorumLost => !moment.has_quorum(),
         HeadlineSeverity::Unknown => false,
     };

@@ -7,6 +7,7 @@
 
 mod cases;
 mod commands;
+mod connections;
 mod reasons;
 mod sabotage;
 

@@ -6,7 +6,7 @@
 use wolfden_api::{Guid, Millis, NodeId};
 use wolfden_engine::state::ClusterState;
 use wolfden_engine::{StateVersion, Topology};
-use wolfden_view::lab::SiteView;
+use wolfden_view::lab::{SiteLinkView, SiteView};
 
 use super::World;
 use crate::scenario::SimError;
@@ -39,6 +39,12 @@ impl World {
             }
         };
         self.sites.sites().iter().map(view).collect()
+    }
+
+    /// The links between sites that have a delay or lose messages.
+    #[must_use]
+    pub fn site_link_views(&self) -> Vec<SiteLinkView> {
+        SiteLinkView::all(&self.sites)
     }
 
     /// Fails if the site does not exist. The parser cannot know that: it accepts every site that a

@@ -12,18 +12,19 @@ use wolfden_api::{Guid, names};
 use wolfden_engine::{Activity, Lineage};
 
 use super::commands::{Command, CommandKind};
+use super::connections::Ballot;
 use super::events::{Event, NodeDelay};
 use super::headline::HeadlineContent;
 use super::incidents::{ActiveCut, Incidents};
 use super::nodes::{NodeTrack, Votes};
 use super::output::{
-    CutSpan, Headline, History, NamedKind, NodeLane, NodeSpan, QuorumSpan, ResourceLane,
-    RoleStatus, Side, SidesSpan, WitnessSpan, WitnessStatus,
+    BallotSpan, Headline, History, NamedKind, NodeLane, QuorumSpan, ResourceLane, RoleStatus, Side,
+    SidesSpan, WitnessSpan, WitnessStatus,
 };
 use super::record::{Cuts, Fact, Membership, Record, Replicated, Role, Version};
 use super::roles::{RoleCounts, RoleTrack};
 use super::spans::Spans;
-use super::text::{CutStatus, SystemNames, sort_key};
+use super::text::{SystemNames, sort_key};
 
 /// How many lineages are remembered. There is more than one only after a forced quorum.
 const MAX_LINEAGES: usize = 8;
@@ -59,6 +60,7 @@ pub(super) struct HistoryState {
     pub(super) cuts: Spans<Cuts>,
     pub(super) votes: Spans<Votes>,
     pub(super) sides: Spans<Vec<Side>>,
+    pub(super) ballots: Spans<Ballot>,
     pub(super) witness: Spans<(WitnessStatus, Option<String>)>,
     pub(super) incidents: Incidents,
     /// When the last command was given, and its incident.
@@ -380,21 +382,15 @@ impl HistoryState {
     pub(super) fn history(&self, now: u64) -> History {
         let to = now.max(self.now);
 
-        let node_lane = |(name, track): (&String, &NodeTrack)| NodeLane {
-            id: track.id,
-            name: name.clone(),
-            spans: track
-                .spans
-                .iter(to)
-                .map(|(from, to, state)| NodeSpan { from, to, state: *state })
-                .collect(),
-        };
-        let mut nodes: Vec<NodeLane> =
-            self.nodes.iter().map(node_lane).filter(|lane| !lane.spans.is_empty()).collect();
+        let lanes = self.nodes.iter().map(|(name, track)| track.lane(name, to));
+        let mut nodes: Vec<NodeLane> = lanes.filter(|lane| !lane.spans.is_empty()).collect();
         nodes.sort_by(|a, b| sort_key(&a.name).cmp(&sort_key(&b.name)));
 
-        let mut roles: Vec<_> =
-            self.roles.iter().filter_map(|(id, track)| track.lane(*id, to)).collect();
+        let agreed = self.states.get(&self.lineage);
+        let role_lane = |(id, track): (&Guid, &RoleTrack)| {
+            track.lane(*id, agreed.and_then(|state| state.role(*id)), to)
+        };
+        let mut roles: Vec<_> = self.roles.iter().filter_map(role_lane).collect();
         roles.sort_by(|a, b| a.name.cmp(&b.name));
 
         let quorum = self.votes.iter(to).map(|(from, to, votes)| QuorumSpan {
@@ -410,6 +406,11 @@ impl HistoryState {
         let sides = self.sides.iter(to);
         let sides = sides.map(|(from, to, sides)| SidesSpan { from, to, sides: sides.clone() });
 
+        let ballots = self.ballots.iter(to).map(|(from, to, ballot)| {
+            let Ballot { witness_kind, note } = ballot.clone();
+            BallotSpan { from, to, witness_kind, note }
+        });
+
         let witness = || {
             self.witness.iter(to).map(|(from, to, (state, node))| WitnessSpan {
                 from,
@@ -421,11 +422,7 @@ impl HistoryState {
         let has_witness = witness().any(|span| span.state != WitnessStatus::Absent);
 
         let cuts = self.cuts.iter(to).filter(|(_, _, cuts)| !cuts.is_empty());
-        let cuts = cuts.map(|(from, to, cuts)| CutSpan {
-            from,
-            to,
-            text: cuts.describe(CutStatus::InForce).to_string(),
-        });
+        let cuts = cuts.map(|(from, to, cuts)| self.cut_span(from, to, cuts));
 
         let mut headlines: Vec<Headline> =
             self.headlines.iter(to).map(|(from, _, content)| content.at(from)).collect();
@@ -443,6 +440,7 @@ impl HistoryState {
             roles,
             quorum: quorum.collect(),
             sides: sides.collect(),
+            ballots: ballots.collect(),
             witness: if has_witness { witness().collect() } else { Vec::new() },
             cuts: cuts.collect(),
             incidents: self.incidents.describe(to, &self.system_names, self.waits()),

@@ -39,16 +39,25 @@ impl HeadlineContent {
 /// Something wrong that the headline reports.
 struct Problem {
     claim: Claim,
-    is_alarm: bool,
+    is_serious: bool,
 }
 
 impl Problem {
-    fn alarm(claim: Claim) -> Problem {
-        Problem { claim, is_alarm: true }
+    fn serious(claim: Claim) -> Problem {
+        Problem { claim, is_serious: true }
     }
 
-    fn warning(claim: Claim) -> Problem {
-        Problem { claim, is_alarm: false }
+    fn minor(claim: Claim) -> Problem {
+        Problem { claim, is_serious: false }
+    }
+}
+
+/// A cluster that has lost a node is only degraded, as long as its roles serve.
+fn severity_of(role_problems: &[Problem]) -> HeadlineSeverity {
+    if role_problems.iter().any(|problem| problem.is_serious) {
+        HeadlineSeverity::Alarm
+    } else {
+        HeadlineSeverity::Warning
     }
 }
 
@@ -145,21 +154,21 @@ impl HistoryState {
         let mut cluster_problems = self.quorum_problems(votes);
         cluster_problems.extend(node_problems);
         cluster_problems.extend(self.link_problems());
-        cluster_problems.sort_by_key(|problem| !problem.is_alarm);
+        cluster_problems.sort_by_key(|problem| !problem.is_serious);
 
         let severity = if cluster_problems.is_empty() && role_problems.is_empty() {
             HeadlineSeverity::Healthy
-        } else if cluster_problems.iter().chain(&role_problems).any(|problem| problem.is_alarm) {
+        } else if cluster_problems.iter().any(|problem| problem.claim == Claim::SplitBrain) {
             HeadlineSeverity::Alarm
         } else {
-            HeadlineSeverity::Warning
+            severity_of(&role_problems)
         };
         let recovery = match cluster_problems.first() {
             Some(worst) if role_problems.is_empty() => self.recovery(&worst.claim),
             _ => None,
         };
 
-        // Both lists have their alarms first, so the title gets the worst problem of each.
+        // Both lists have their serious problems first, so the title gets the worst problem of each.
         let mut about_cluster = claims_of(cluster_problems);
         let mut about_roles = claims_of(role_problems);
         let mut title = Vec::from_iter(about_cluster.next());
@@ -251,6 +260,7 @@ impl HistoryState {
         node_problems: Vec<Problem>,
         role_problems: Vec<Problem>,
     ) -> HeadlineContent {
+        let severity = severity_of(&role_problems);
         let mut about_cluster = claims_of(node_problems).chain(claims_of(self.link_problems()));
         let mut about_roles = claims_of(role_problems);
 
@@ -266,7 +276,7 @@ impl HistoryState {
         details.extend(about_roles);
         details.push(Claim::KeepRolesRunning { nodes: self.nodes_that_are(NodeStatus::InGrace) });
         details.extend(about_cluster);
-        self.render(HeadlineSeverity::Alarm, title, details)
+        self.render(severity, title, details)
     }
 
     fn node_names(&self, is_selected: impl Fn(&NodeTrack) -> bool) -> Vec<String> {
@@ -278,8 +288,8 @@ impl HistoryState {
         self.node_names(|node| node.status() == Some(status))
     }
 
-    /// The problems of the nodes, with one claim for all nodes of the same status. Alarms come
-    /// before warnings, except that the warning about a failed drain is first.
+    /// The problems of the nodes, with one claim for all nodes of the same status. The serious
+    /// ones come first, after a failed drain.
     fn node_problems(&self) -> Vec<Problem> {
         // Leave out the node status that the cluster's quorum status already implies.
         let implied = match self.votes.last().map(|votes| votes.status) {
@@ -287,22 +297,22 @@ impl HistoryState {
             Some(QuorumStatus::Lost) => Some(NodeStatus::NoQuorum),
             Some(QuorumStatus::Kept | QuorumStatus::Forced | QuorumStatus::Unknown) | None => None,
         };
-        let alarms = [
+        let serious = [
             NodeStatus::Down,
             NodeStatus::Frozen,
             NodeStatus::Unknown,
             NodeStatus::NoQuorum,
             NodeStatus::Quarantined,
         ];
-        let warnings =
+        let minor =
             [NodeStatus::InGrace, NodeStatus::Joining, NodeStatus::Leaving, NodeStatus::Paused];
 
         let mut problems: Vec<Problem> = Vec::new();
-        for status in alarms.into_iter().chain(warnings) {
+        for status in serious.into_iter().chain(minor) {
             let nodes = self.nodes_that_are(status);
             if !nodes.is_empty() && implied != Some(status) {
                 let claim = Claim::Nodes { status, nodes };
-                problems.push(Problem { claim, is_alarm: alarms.contains(&status) });
+                problems.push(Problem { claim, is_serious: serious.contains(&status) });
             }
         }
 
@@ -310,13 +320,13 @@ impl HistoryState {
             node.is_up() && node.member.as_ref().is_some_and(|m| m.has_drain_failed)
         });
         if !undrained.is_empty() {
-            problems.insert(0, Problem::warning(Claim::NotDrained { nodes: undrained }));
+            problems.insert(0, Problem::minor(Claim::NotDrained { nodes: undrained }));
         }
 
         let leaving = self.node_names(|node| node.is_up() && node.is_unhealthy());
         if !leaving.is_empty() {
             let claim = Claim::Nodes { status: NodeStatus::Leaving, nodes: leaving };
-            problems.push(Problem::warning(claim));
+            problems.push(Problem::minor(claim));
         }
 
         problems
@@ -327,11 +337,11 @@ impl HistoryState {
             self.nodes.values().filter_map(NodeTrack::quorate_lineage).collect();
         let mut problems = Vec::new();
         if lineages.len() > 1 {
-            problems.push(Problem::alarm(Claim::SplitBrain));
+            problems.push(Problem::serious(Claim::SplitBrain));
         } else if votes.status == QuorumStatus::Forced {
             let forced = self
                 .node_names(|node| node.current_report().is_some_and(|report| report.is_forced));
-            problems.push(Problem::alarm(Claim::QuorumForced { nodes: forced }));
+            problems.push(Problem::serious(Claim::QuorumForced { nodes: forced }));
         }
         problems
     }
@@ -361,7 +371,7 @@ impl HistoryState {
             claims.push(Claim::WitnessFree);
         }
 
-        claims.into_iter().map(Problem::warning).collect()
+        claims.into_iter().map(Problem::minor).collect()
     }
 
     fn chance_of_witness(&self, votes: &Votes) -> Option<Claim> {
@@ -468,7 +478,7 @@ impl HistoryState {
         candidates.filter(is_orphaned).map(|(id, _)| id)
     }
 
-    /// The problems of the roles, with the alarms first.
+    /// The problems of the roles, with the serious ones first.
     fn role_problems(&self) -> Vec<Problem> {
         let has_outage = |id: &&Guid| self.counts.with_outage.contains(id);
         let unavailable = || self.with_status(RoleStatus::Unavailable);
@@ -493,7 +503,7 @@ impl HistoryState {
             })
         };
 
-        let alarms = [
+        let serious = [
             self.place_roles(self.counts.running_twice.iter()).map(Claim::RunningTwice),
             self.name_roles(self.with_status(RoleStatus::Failed)).map(Claim::Failed),
             in_outage()
@@ -506,7 +516,7 @@ impl HistoryState {
             self.name_roles(self.with_status(RoleStatus::Unknown)).map(Claim::Unknown),
         ];
 
-        let warnings = [
+        let minor = [
             self.place_roles(self.orphaned_roles()).map(Claim::Orphaned),
             self.name_roles(self.counts.with_failed_resource.iter()).map(Claim::WithFailedResource),
             self.place_roles(stopping().filter(|id| !has_outage(id))).map(Claim::Stopping),
@@ -515,8 +525,8 @@ impl HistoryState {
             self.name_roles(self.with_status(RoleStatus::Partial)).map(Claim::PartlyOnline),
         ];
 
-        let alarms = alarms.into_iter().flatten().map(Problem::alarm);
-        alarms.chain(warnings.into_iter().flatten().map(Problem::warning)).collect()
+        let serious = serious.into_iter().flatten().map(Problem::serious);
+        serious.chain(minor.into_iter().flatten().map(Problem::minor)).collect()
     }
 
     /// Reports that the roles are back, if the last outage was caused by a node that is still

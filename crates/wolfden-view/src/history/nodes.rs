@@ -14,8 +14,10 @@ use super::WITNESS;
 use super::events::{Event, Silence};
 use super::fold::HistoryState;
 use super::incidents::{ActiveCut, Item, REACTION_MS, Step};
-use super::output::{IncidentKind, NodeStatus, QuorumStatus, Side, WitnessStatus};
-use super::record::{Cuts, Member, MemberState, Membership, NodeReport, Process};
+use super::output::{
+    Countdown, IncidentKind, NodeLane, NodeSpan, NodeStatus, QuorumStatus, Side, WitnessStatus,
+};
+use super::record::{Cuts, Heartbeats, Member, MemberState, Membership, NodeReport, Process};
 use super::spans::Spans;
 use super::text::{format_duration, nodes};
 
@@ -53,6 +55,8 @@ pub(super) struct NodeTrack {
     pub(super) stop_request: Option<u64>,
     pub(super) evidence: Evidence,
     pub(super) spans: Spans<NodeStatus>,
+    /// `Some` while the others are missing its heartbeats.
+    pub(super) silences: Spans<Option<Heartbeats>>,
     /// Its service is stopping, and an incident already reports that.
     is_leaving: bool,
     /// Its present service has forced quorum.
@@ -120,6 +124,23 @@ impl NodeTrack {
 
     pub(super) fn site(&self) -> Option<&String> {
         self.member.as_ref()?.site.as_ref()
+    }
+
+    pub(super) fn lane(&self, name: &str, now: u64) -> NodeLane {
+        let spans =
+            self.spans.iter(now).map(|(from, to, state)| NodeSpan { from, to, state: *state });
+        let countdowns = self.silences.iter(u64::MAX).filter_map(|(from, to, heartbeats)| {
+            let Heartbeats { threshold, timeout_ms } = (*heartbeats)?;
+            let to = (to != u64::MAX).then_some(to);
+            Some(Countdown { from, to, deadline: from + timeout_ms, threshold })
+        });
+        NodeLane {
+            id: self.id,
+            name: name.to_owned(),
+            site: self.site().cloned(),
+            spans: spans.collect(),
+            countdowns: countdowns.collect(),
+        }
     }
 
     pub(super) fn is_paused(&self) -> bool {
@@ -513,6 +534,7 @@ impl HistoryState {
             self.add_own_steps(change);
         }
         self.update_quorum(&membership);
+        self.update_connections(&membership);
         for change in &changes {
             self.add_membership_steps(change, &membership);
             self.add_quarantine(change, &membership);
@@ -1239,15 +1261,7 @@ impl HistoryState {
     /// Whether a known fault keeps all voters that are present from reaching the witness.
     pub(super) fn is_witness_cut_off(&self, votes: &Votes) -> bool {
         let Some(cuts) = self.cuts.last() else { return false };
-        let name =
-            self.membership().and_then(|membership| membership.witness.as_ref()?.name.as_ref());
-        let without_path = name.and_then(|name| cuts.device_paths.get(name));
-        let is_cut_off = |voter: &String| {
-            cuts.faults.storage.contains(voter)
-                || without_path.is_some_and(|nodes| nodes.contains(voter))
-        };
-        name.is_some_and(|name| cuts.faults.devices.contains(name))
-            || votes.present.iter().all(is_cut_off)
+        votes.present.iter().all(|voter| self.is_cut_off_from_witness(voter, cuts))
     }
 
     /// The status of the witness, and the node that holds it or held it last.

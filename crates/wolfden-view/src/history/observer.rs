@@ -23,8 +23,8 @@ use wolfden_engine::{
 
 use super::commands::Lookup;
 use super::record::{
-    Fact, FailureDecision, Member, MemberState, Membership, NodeReport, Record, Replicated, Role,
-    RoleResource, StopReason, Version, Witness,
+    Fact, FailureDecision, Heartbeats, Member, MemberState, Membership, NodeReport, Record,
+    Replicated, Role, RoleResource, StopReason, Version, Witness,
 };
 use crate::lookup::node_name;
 use crate::quorum::{why_node_has_no_vote, why_witness_has_no_vote};
@@ -441,6 +441,7 @@ fn membership(
             .map(|network| network.name.clone())
             .collect(),
         site_detection_rule: site_detection_rule(state, node.id),
+        nearest_heartbeats: nearest_heartbeats(state, node.id),
         removal_reason: node
             .removal_cause
             .filter(|cause| *cause != RemovalCause::Silence(state.config.heartbeat_span))
@@ -475,18 +476,28 @@ fn membership(
         nodes: state.nodes.values().map(member).collect(),
         witness: state.quorum.witness.as_ref().map(|witness| Witness {
             name: Some(state.resource_name(witness.resource)),
+            kind: Some(witness.kind),
             host: witness.host.map(|host| node_name(state, host.node)),
             has_vote: voters.contains(&witness.voter),
             why_no_vote: why_witness_has_no_vote(state, &votes, reach_reports),
         }),
         orphaned_votes: voters.iter().filter(|voter| !is_owned(**voter)).count(),
         detection_ms: state.config.detection_time().0,
+        heartbeats: Some(state.config.heartbeats().into()),
         detection_rule: Some(state.config.heartbeats().describe()),
         grace_ms: state.config.heartbeats().grace_timeout().0,
         quarantine_threshold: Some(state.config.quarantine_threshold),
         quarantine_ms: state.config.quarantine_duration.map(|duration| duration.0),
         impaired_networks,
     }
+}
+
+/// See [`Member::nearest_heartbeats`].
+fn nearest_heartbeats(state: &ClusterState, node: NodeId) -> Option<Heartbeats> {
+    let others = state.nodes.keys().filter(|other| **other != node);
+    let settings = others.map(|other| state.heartbeats_between(node, *other));
+    let nearest = settings.min_by_key(|settings| settings.detection_time())?;
+    (nearest.detection_time() < state.config.detection_time()).then(|| nearest.into())
 }
 
 /// See [`Member::site_detection_rule`].

@@ -29,6 +29,8 @@ pub struct History {
     /// The votes that each node can reach.
     #[serde(default)]
     pub sides: Vec<SidesSpan>,
+    #[serde(default)]
+    pub ballots: Vec<BallotSpan>,
     /// Empty if there never was a witness.
     pub witness: Vec<WitnessSpan>,
     /// The times during which a lab or the simulator had cut something, oldest first. Not
@@ -79,7 +81,28 @@ pub struct NodeLane {
     /// The node ID. An imported log may not have it.
     pub id: Option<u32>,
     pub name: String,
+    /// Its latest site; null if it has none.
+    #[serde(default)]
+    pub site: Option<String>,
     pub spans: Vec<NodeSpan>,
+    /// Oldest first. Not contiguous.
+    #[serde(default)]
+    pub countdowns: Vec<Countdown>,
+}
+
+/// A time during which a member sent no heartbeats that the others heard, and had not been removed
+/// yet. Outside a lab or a simulation, it is known only once the heartbeats have timed out.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+#[serde(rename_all = "PascalCase")]
+pub struct Countdown {
+    pub from: u64,
+    /// When the node was heard again or removed, or quorum was lost; null while it lasts.
+    pub to: Option<u64>,
+    /// When its heartbeats time out. The removal follows later if it needs an arbitration.
+    pub deadline: u64,
+    /// How many heartbeats are missed by then, such as SameSubnetThreshold.
+    pub threshold: u32,
 }
 
 /// A time during which a node did not change.
@@ -129,6 +152,9 @@ pub struct RoleLane {
     pub id: String,
     /// It is a core group or a shared volume, and is not counted as a role.
     pub is_system: bool,
+    /// The names of its latest storage resources.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub disks: Vec<String>,
     pub spans: Vec<RoleSpan>,
     /// Oldest first.
     pub outages: Vec<Outage>,
@@ -247,6 +273,20 @@ pub struct QuorumSpan {
     pub present: Vec<String>,
 }
 
+/// A time during which the same votes were missing or did not count, for the same reasons.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+#[serde(rename_all = "PascalCase")]
+pub struct BallotSpan {
+    pub from: u64,
+    pub to: u64,
+    /// Null if there is no witness, or its kind is not known.
+    #[cfg_attr(feature = "schema", schema(value_type = Option<crate::schemas::WitnessKind>))]
+    pub witness_kind: Option<wolfden_api::Witness>,
+    /// Such as `The vote of n1 is missing. The rest are enough.` Empty if every vote counts.
+    pub note: String,
+}
+
 /// A time during which every node reached the same votes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
@@ -318,6 +358,18 @@ pub struct CutSpan {
     pub to: u64,
     /// Such as `n1 is cut off from n2 and n3`.
     pub text: String,
+    /// The sets of nodes that working links connect, whether or not the nodes run. A link works if it
+    /// does in both directions. There is one set if the network is whole.
+    pub partitions: Vec<Vec<String>>,
+    /// The ends of the cut links within a partition.
+    pub links: Vec<[String; 2]>,
+    /// The nodes with a pulled cable.
+    pub unplugged: Vec<String>,
+    /// The nodes that reach no disk or share.
+    pub without_storage: Vec<String>,
+    /// The nodes that cannot reach the witness.
+    pub without_witness: Vec<String>,
+    pub sites_without_power: Vec<String>,
 }
 
 /// A cause and what followed from it.
@@ -412,6 +464,8 @@ pub struct IncidentStep {
     pub is_deliberate: bool,
     /// A few words for a time axis, such as `n1 killed`.
     pub label: String,
+    /// One short sentence, such as `n1 was killed.`
+    pub summary: String,
     pub text: Text,
     /// The deciding reasons: a property with its value, a rule, or the slowest resource. One clause
     /// each.
@@ -463,9 +517,9 @@ pub struct Headline {
 pub enum HeadlineSeverity {
     /// Nothing is degraded.
     Healthy,
-    /// Something is degraded, but no node is lost and no role has an outage.
+    /// Something is degraded, such as a node that is down, but no role has an outage.
     Warning,
-    /// A node is lost, or a role has an outage or runs twice.
+    /// A role has an outage or runs twice, or two sides have quorum.
     Alarm,
     /// No node has quorum.
     QuorumLost,

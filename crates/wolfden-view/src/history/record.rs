@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use wolfden_api::Guid;
-use wolfden_engine::state::MoveKind;
+use wolfden_engine::state::{HeartbeatSettings, MoveKind};
 use wolfden_engine::{Activity, Lineage, MembershipPhase};
 
 use super::commands::Command;
@@ -146,6 +146,8 @@ pub struct Membership {
     pub orphaned_votes: usize,
     /// How long a silent node is presumed alive; 0 if that is not known.
     pub detection_ms: u64,
+    /// The heartbeats that make up `detection_ms`; `None` if they are not known.
+    pub heartbeats: Option<Heartbeats>,
     /// The properties that determine `detection_ms`, with their values.
     pub detection_rule: Option<String>,
     /// How long a node keeps its roles running without contact with a majority; 0 if that is not
@@ -158,6 +160,21 @@ pub struct Membership {
     /// The names of the networks that are partitioned or down, or on which an interface has failed.
     /// Empty if the cluster has only one network.
     pub impaired_networks: Vec<String>,
+}
+
+/// When a silent node times out.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "PascalCase")]
+pub struct Heartbeats {
+    /// How many may be missed.
+    pub threshold: u32,
+    pub timeout_ms: u64,
+}
+
+impl From<HeartbeatSettings> for Heartbeats {
+    fn from(settings: HeartbeatSettings) -> Heartbeats {
+        Heartbeats { threshold: settings.threshold, timeout_ms: settings.detection_time().0 }
+    }
 }
 
 /// A node in the replicated state.
@@ -175,6 +192,8 @@ pub struct Member {
     /// Replaces [`Membership::detection_rule`] for the other nodes of its site, if their timeout is
     /// equally long.
     pub site_detection_rule: Option<String>,
+    /// Replaces [`Membership::heartbeats`] for the other nodes of its site, if they time out sooner.
+    pub nearest_heartbeats: Option<Heartbeats>,
     /// Why it was removed, unless it was silent for [`Membership::detection_ms`].
     pub removal_reason: Option<String>,
     pub is_paused: bool,
@@ -211,6 +230,8 @@ pub enum MemberState {
 pub struct Witness {
     /// The name of its resource; `None` if that is not known.
     pub name: Option<String>,
+    /// `None` if that is not known.
+    pub kind: Option<wolfden_api::Witness>,
     pub host: Option<String>,
     pub has_vote: bool,
     /// As `Why` in a [`WitnessView`](crate::quorum::WitnessView).

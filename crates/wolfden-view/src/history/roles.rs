@@ -233,13 +233,17 @@ impl RoleTrack {
         role.resources.iter().any(|resource| resource.is_wanted && self.affects_status(resource))
     }
 
-    pub(super) fn lane(&self, id: Guid, now: u64) -> Option<RoleLane> {
+    /// `role` is `None` if the role has been deleted.
+    pub(super) fn lane(&self, id: Guid, role: Option<&Role>, now: u64) -> Option<RoleLane> {
+        let resources = role.into_iter().flat_map(|role| &role.resources);
+        let disks = resources.filter(|resource| resource.uses_storage);
         let spans = to_spans(&self.spans, now);
         let outages = self.outages.iter().cloned().collect();
         self.status().map(|_| RoleLane {
             name: self.name.clone(),
             id: id.to_string(),
             is_system: self.is_system,
+            disks: disks.map(|disk| disk.name.clone()).collect(),
             spans,
             outages,
         })

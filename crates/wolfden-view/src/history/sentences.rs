@@ -728,6 +728,24 @@ impl Step {
         }
     }
 
+    /// The gist, as a sentence. It leaves out the system groups if it names a role.
+    fn summary(&self, system: &SystemNames) -> String {
+        let mut step = self.clone();
+        let is_system = |item: &Item| matches!(item.event.subject(), Some((NamedKind::Role, name)) if system.contains(name));
+        if !step.items.iter().all(is_system) {
+            step.items.retain(|item| !is_system(item));
+        }
+
+        let was = step.word("was", "were");
+        // The clauses of these events follow the nodes that have decided.
+        let clause = match step.first() {
+            Event::Removed { .. } => text!("{} {} removed", step.subject(system), was),
+            Event::LeftOut { .. } => text!("{} {} left out", step.subject(system), was),
+            _others => step.clause(system),
+        };
+        format!("{}.", clause.capitalized())
+    }
+
     /// A few words that mark the step on a time axis, such as `n1 killed`.
     fn label(&self) -> String {
         let about = |words: &str| match self.first().name() {
@@ -760,6 +778,7 @@ impl Step {
             Event::ShutDown { .. } => about("shuts down"),
             Event::Silent { .. } => about("not responding"),
             Event::LostContact { .. } | Event::Isolated { .. } => about("lost contact"),
+            Event::Cut(cuts) if !cuts.sites.is_empty() => "power failure".to_owned(),
             Event::Cut(_) => "cut".to_owned(),
             Event::Failed { .. } => about("failed"),
             Event::Paused { .. } => about("paused"),
@@ -830,6 +849,7 @@ impl Step {
             phase: self.first().phase(),
             is_deliberate: self.events().any(Event::is_deliberate),
             label: self.label(),
+            summary: self.summary(system),
             text,
             reasons,
             why: self.explain_decisions(system),

@@ -21,6 +21,11 @@ impl<T: PartialEq> Spans<T> {
         self.0.back().map(|(_, value)| value)
     }
 
+    /// The present value, for correcting it from its beginning on.
+    pub(super) fn last_mut(&mut self) -> Option<&mut T> {
+        self.0.back_mut().map(|(_, value)| value)
+    }
+
     /// Since when it has the present value.
     pub(super) fn changed_at(&self) -> Option<u64> {
         self.0.back().map(|(from, _)| *from)

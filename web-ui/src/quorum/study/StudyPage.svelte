@@ -18,8 +18,8 @@
   import { ValidationRun } from '../validation/validation-run.svelte';
   import { EXAMPLES } from './examples';
   import RankedAnswers from './RankedAnswers.svelte';
-  import ClusterPicture from '../../picture/ClusterPicture.svelte';
-  import { sitePicture } from './site-picture';
+  import Stage from '../../stage/Stage.svelte';
+  import { siteScene } from './site-scene';
   import StudyActions from './StudyActions.svelte';
   import StudyForm, { LIMITS, PLAN, readValues } from './StudyForm.svelte';
   import StudyPlots from './StudyPlots.svelte';
@@ -167,7 +167,7 @@
             {run}
           />{/if}
         {#if design?.AreSubjectsSites}
-          <ClusterPicture {...sitePicture(design, (advised?.Placement ?? 0) > 0)} />
+          <Stage scene={siteScene(design, (advised?.Placement ?? 0) > 0)} />
         {/if}
         {#key example}<AdvicePanel {source} />{/key}
       </div>

@@ -1,6 +1,6 @@
 <!--
-  A forecast above a role's lane, on the same axis: a line for its outage, and a stroke where each
-  run's outage ended.
+  A forecast at the top edge of a role's lane: a line for its outage, and a stroke where each run's
+  outage ended.
 -->
 <script lang="ts">
   import { timeline } from '../../stores/timeline.svelte';
@@ -8,10 +8,6 @@
   import { sim } from '../sim.svelte';
 
   let { group, width }: { group: string; width: number } = $props();
-
-  /** The width of a letter of the label, in pixels, and the room around it. */
-  const LETTER_PX = 6.6;
-  const PADDING_PX = 24;
 
   /** The forecast for the fault on the axis, and the time of that fault. */
   const shown = $derived.by(() => {
@@ -33,13 +29,14 @@
   const right = $derived(Math.min(100, ...ends));
 
   const range = $derived(role?.Outage?.Text ?? 'no recovery');
-  const fits = (text: string, percent: number) =>
-    (percent * width) / 100 > text.length * LETTER_PX + PADDING_PX;
-  const label = $derived(`forecast ${range}`);
-  /** The label is drawn on the line if it fits there, and otherwise after the strokes. */
-  const isLabelOnLine = $derived(
-    fits(label, right - left) || !fits(label, 100 - Math.max(right, ...ends)),
-  );
+  /** The label stands at the end of the lane, clear of the strokes and of the new owner's name. */
+  const label = $derived.by(() => {
+    const lastChange = 100 * timeline.axis.x(timeline.role(group)?.Spans.at(-1)?.From ?? 0);
+    const room = ((100 - Math.max(right, lastChange, ...ends)) * width) / 100;
+    const nodeName = timeline.nodeNames.reduce((a, b) => (b.length > a.length ? b : a), '');
+    const fits = (text: string) => timeline.labelWidth(text) + timeline.labelWidth(nodeName) < room;
+    return [`forecast ${range}`, range].find(fits);
+  });
 </script>
 
 {#if role !== undefined && samples.length > 0 && Math.max(right, ...ends) > left}
@@ -50,53 +47,37 @@
     title={role.Text}
     data-testid="forecast-{group}"
   >
-    <span class="line" style:left="{left}%" style:width="{right - left}%">
-      {#if isLabelOnLine && fits(range, right - left)}<span class="range">
-          {fits(label, right - left) ? label : range}
-        </span>{/if}
-    </span>
+    <span class="line" style:left="{left}%" style:width="{right - left}%"></span>
     {#each ends as end, i (i)}<i style:left="{end}%"></i>{/each}
-    {#if !isLabelOnLine}<span class="range after" style:left="{Math.max(...ends)}%">
-        {label}
-      </span>{/if}
+    {#if label !== undefined}<span class="range">{label}</span>{/if}
   </div>
 {/if}
 
 <style>
   .forecast-marks {
-    position: relative;
-    flex: none;
-    height: 0.875rem;
-    margin-top: 0.125rem;
+    position: absolute;
+    inset: 0 0 auto;
+    z-index: 8;
+    height: 0.3125rem;
     color: var(--sim);
   }
-  .line {
+  .line,
+  i {
     position: absolute;
     inset-block: 0;
     border-left: 1.5px solid;
-    background: repeating-linear-gradient(90deg, currentColor 0 3px, transparent 3px 5px) center /
-      100% 1px no-repeat;
+  }
+  .line {
+    border-top: 1.5px dashed;
   }
   .range {
     position: absolute;
-    left: 0.75rem;
-    z-index: 7;
-    padding: 0 0.25rem;
+    inset: calc(var(--row) / 2 - 0.5rem) 0 auto auto;
+    padding: 0 0 0 0.375rem;
     background: var(--row-background);
-    color: inherit;
     font-size: 0.75rem;
     font-weight: 600;
-    line-height: 0.875rem;
+    line-height: 1rem;
     white-space: nowrap;
-  }
-  .after {
-    margin-left: 0.25rem;
-  }
-  i {
-    position: absolute;
-    top: 0.0625rem;
-    width: 1.5px;
-    height: 0.75rem;
-    background: currentColor;
   }
 </style>

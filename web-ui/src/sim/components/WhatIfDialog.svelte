@@ -1,7 +1,6 @@
 <!-- Forecasts any combination of faults that happen at the same time. -->
 <script lang="ts">
   import * as actions from '../../api/actions';
-  import { MAX_PICTURE_NODES } from '../../picture/picture';
   import { linkPairs } from '../../quorum/links';
   import { cluster } from '../../stores/cluster.svelte';
   import { meanings } from '../meanings.svelte';
@@ -13,6 +12,8 @@
 
   /** A longer list of faults starts collapsed. */
   const MAX_OPEN_FAULTS = 5;
+  /** A larger cluster has too many links to list. */
+  const MAX_NODES_WITH_LINKS = 16;
 
   const id = $props.id();
   const linesOf = (faults: actions.Action[]) => faults.flatMap((fault) => fault.lines ?? []);
@@ -23,7 +24,7 @@
     : runningNodes(cluster.snapshot);
   const sites = cluster.sites.map(({ Name }) => Name);
   const witness = cluster.quorum?.Witness?.Resource;
-  const links = nodes.length <= MAX_PICTURE_NODES ? linkPairs(nodes, []) : [];
+  const links = nodes.length <= MAX_NODES_WITH_LINKS ? linkPairs(nodes, []) : [];
   const failures = cluster.resources
     .filter(({ State }) => sim.isActive || State === 'Online')
     .map(({ Name }) => `fail ${quoteName(Name)}`);
