@@ -141,7 +141,10 @@ fn verifier_and_client_find_no_lost_row() {
         .expect("the command can be started");
 
     let text = combined_output(&output);
-    assert!(output.status.success() && !text.contains("Not checked: whether"), "{text}");
+    assert!(
+        output.status.success() && !text.contains("Not checked: whether the service works"),
+        "{text}"
+    );
 }
 
 /// Creates the role and brings it online. Returns its port.

@@ -76,7 +76,7 @@ await steps.step(
 );
 
 await steps.step(
-  'a failed role has its button under the headline, and there is no all-clear',
+  'a failed role has its button beside the headline, and there is no all-clear',
   async () => {
     await waitUntilWhole();
     await run('resource', 'set', 'Web Server', 'RestartAction=0');
@@ -88,8 +88,9 @@ await steps.step(
     check((await textOf(byTestId('tolerance'))) === '', await textOf(byTestId('tolerance')));
     await repair('Start Web').click();
     await expect('headline', /^Healthy$/);
-    // A button that goes away while it shows its command takes that with it.
+    // A button whose action changes while it shows its command withdraws that command.
     await page.mouse.move(0, 0);
+    await byTestId('main-action').blur();
     await run('node', 'pause', 'n2');
     await repair('Resume n2').focus();
     await expect('command', /^cluster node resume n2$/);

@@ -51,6 +51,10 @@ async function expectOnScreen(...ids) {
     );
 }
 async function expectReadable() {
+  // The wires are measured, and follow a resize in the next frame.
+  await page.evaluate(
+    () => new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(done))),
+  );
   const unreadable = await unreadableTexts(page.locator('main'));
   check(unreadable.length === 0, unreadable.join(' | '));
 }

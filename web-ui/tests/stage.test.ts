@@ -16,7 +16,7 @@ const TWO_SITES = `nodes 4\nsite A n1 n2\nsite B n3 n4\ncloud W at site C\nquoru
 
 /** Returns the scene as a function of the time since the fault, in ms. */
 function play(setup: string, fault: string, isUnknown = false): (ms: number) => Scene {
-  const text = `${setup}begin\nafter 1s\n${fault}\nafter 20s\n`;
+  const text = `${setup}begin\nafter 1s\n${fault}\nafter 60s\n`;
   const { history } = new SimRun(module).open({ Open: { text } }, true);
   const [incident] = history.Incidents;
   return (ms) =>
@@ -49,14 +49,14 @@ describe('a kill', () => {
   });
 
   test('leaves an outline where the role was', () => {
-    const [killed, ...others] = machinesOf(at(19_000));
+    const [killed, ...others] = machinesOf(at(59_000));
     const owner = others.find((machine) => machine.tiles[0]?.look === 'moved');
     expect(killed).toMatchObject({
       look: 'down',
       countdown: undefined,
       tiles: [{ look: 'former', label: `moved to ${owner?.name}` }],
     });
-    expect(votesOf(at(19_000))).toEqual(['n2 present', 'n3 present', 'disk present', 'n1 none']);
+    expect(votesOf(at(59_000))).toEqual(['n2 present', 'n3 present', 'disk present', 'n1 none']);
   });
 
   test('is not shown if the history has stopped arriving', () => {
@@ -75,7 +75,7 @@ test('one site wins the witness in a split, and the other loses it', () => {
       .sort(),
   ).toEqual(['Reaches 2 of 5 votes', 'Reaches 3 of 5 votes']);
 
-  const { sides, witness } = at(19_000);
+  const { sides, witness } = at(59_000);
   expect(sides.map((side) => side.witnessWire).sort()).toEqual(['lost', 'won']);
   const loser = sides.find((side) => side.witnessWire === 'lost');
   expect(loser?.machines.map((machine) => machine.label)).toEqual(['No quorum', 'No quorum']);
@@ -83,7 +83,7 @@ test('one site wins the witness in a split, and the other loses it', () => {
 });
 
 test('no role runs without quorum', () => {
-  const scene = play(THREE_NODES, 'kill n2 n3')(19_000);
+  const scene = play(THREE_NODES, 'kill n2 n3')(59_000);
   expect(summarize(scene)).toEqual(['n1 No quorum: Web (unavailable)', 'n2 Down', 'n3 Down']);
   expect(scene.ballot).toMatchObject({ isLost: true, present: 1, needed: 2 });
 });

@@ -132,7 +132,8 @@ fn all_cases() -> impl Iterator<Item = (&'static Suite, &'static Case)> {
 }
 
 /// Runs the cases and returns the exit code. The report goes to `out` at the end. `progress`, which
-/// must be standard error, shows the current case if it is a terminal.
+/// must be standard error, shows the current case if it is a terminal. With `is_json`, it gets a line
+/// for each case, which a lab passes on to the dashboard.
 ///
 /// # Errors
 /// When an argument is invalid or a file cannot be written.
@@ -164,15 +165,18 @@ pub fn run(
         }
     };
 
-    let shows_progress = std::io::stderr().is_terminal();
+    let has_status_line = !is_json && std::io::stderr().is_terminal();
     let mut cases = Vec::new();
     for (index, (suite, case)) in selected.iter().enumerate() {
-        if shows_progress {
-            progress(&format!("{CLEAR_LINE}{} of {}: {}", index + 1, selected.len(), case.name))?;
+        let status = format!("{} of {}: {}", index + 1, selected.len(), case.name);
+        if is_json {
+            progress(&format!("{status}\n"))?;
+        } else if has_status_line {
+            progress(&format!("{CLEAR_LINE}{status}"))?;
         }
         cases.push(runner.run(suite, case));
     }
-    if shows_progress {
+    if has_status_line {
         progress(CLEAR_LINE)?;
     }
     cases.extend(runner.cases_across_all());

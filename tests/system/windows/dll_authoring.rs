@@ -150,7 +150,7 @@ fn dlls_are_inspected_and_tested_under_wine() {
 
     // The fault, the test to run, and the expected message.
     let cases = [
-        ("crash-in-online", "online and offline", "took the monitor down in Online"),
+        ("crash-in-online", "online and offline", "called from MisbehaveOnline"),
         ("forbidden-call-in-online", "online and offline", "OnlineClusterResource"),
         ("flaps", "polls", "did not stay online"),
     ];

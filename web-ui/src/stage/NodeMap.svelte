@@ -36,6 +36,7 @@
       >
         {shortName(name)}
       </button>
+      {#if look !== 'up' && !isDense && countdown === undefined}<small>{label}</small>{/if}
       <div class="cells" role="none" onclick={selectRole}>
         {#each roles as role (role.name)}<i class="cell {role.look}" title={role.name}></i>{/each}
       </div>
@@ -70,6 +71,9 @@
     width: 100%;
     font-size: 0.75rem;
     font-weight: 600;
+  }
+  small {
+    font-size: 0.75rem;
   }
   .down button {
     text-decoration: line-through;

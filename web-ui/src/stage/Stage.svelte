@@ -79,11 +79,14 @@
     !isMap && isLong(machines.flatMap(({ tiles }) => tiles.map(({ name }) => name))),
   );
 
+  // The font size changes only together with the stage's size, and the layout depends on both.
+  $effect.pre(() => {
+    void [widthPx, heightPx];
+    rem = remPx();
+  });
   $effect(() => {
     void [scene, layout, hasClient, widthPx, heightPx];
-    const size = remPx();
-    rem = size;
-    if (hasWires) boxes = measurer.measure(stage, size);
+    if (hasWires) boxes = measurer.measure(stage, rem);
   });
 
   const clusterWires = $derived(drawCluster(scene, boxes));

@@ -94,9 +94,9 @@ fn note_explains_each_stage_of_a_failover() {
         play_checked(&format!("{setup}after 1s\nkill n3\nafter 10s\nkill n1 n2\nafter 1s")).history;
     let mut notes = history.ballots.iter().map(|ballot| ballot.note.as_str());
     for expected in [
-        "The witness has no vote: it is not needed, because the number of node votes is odd.",
+        "The witness has no vote while the number of node votes is odd.",
         "The vote of n3 is missing. The rest are enough.",
-        "Dynamic quorum no longer counts n3.",
+        "Dynamic quorum no longer counts n3. The witness has a vote.",
         "Without a majority of the votes, no role may run.",
     ] {
         assert!(notes.any(|note| note == expected), "no '{expected}' in {:#?}", history.ballots);
@@ -107,7 +107,18 @@ fn note_explains_each_stage_of_a_failover() {
 fn note_names_a_site_that_has_lost_all_of_its_votes() {
     let history = play_at_sites("kill site B\nafter 60s").history;
     let note = history.ballots.last().map(|ballot| ballot.note.as_str());
-    assert_eq!(note, Some("Dynamic quorum no longer counts the nodes at B."));
+    assert_eq!(
+        note,
+        Some("Dynamic quorum no longer counts the nodes at B. The witness has a vote.")
+    );
+}
+
+#[test]
+fn note_names_the_nodes_that_a_forced_quorum_has_left_out() {
+    let steps = "kill n1 n2 n3\nafter 1s\ncluster node start n1 --force-quorum\nafter 10s";
+    let history = play(steps).history;
+    let note = history.ballots.last().map(|ballot| ballot.note.as_str());
+    assert_eq!(note, Some("Quorum was forced without n2 and n3."));
 }
 
 #[test]

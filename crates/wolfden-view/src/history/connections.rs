@@ -9,6 +9,7 @@ use super::nodes::{NodeTrack, Votes};
 use super::output::{CutSpan, NodeStatus, QuorumStatus};
 use super::record::{Cuts, Heartbeats, Member, MemberState, Membership};
 use super::text::{CutStatus, nodes};
+use crate::quorum::NOT_UP;
 
 /// What is true of the votes, apart from their count.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -173,22 +174,33 @@ fn explain_ballot(membership: &Membership, votes: &Votes) -> String {
         };
     }
 
+    explain_absent_vote(membership, votes).unwrap_or_default()
+}
+
+/// Why a node or the witness has no vote.
+fn explain_absent_vote(membership: &Membership, votes: &Votes) -> Option<String> {
     let without_vote = || membership.nodes.iter().filter(|member| !member.has_vote);
-    let is_removed =
-        |member: &&Member| member.why_no_vote.as_deref() == Some(crate::quorum::NOT_UP);
-    let removed: Vec<&String> =
-        without_vote().filter(is_removed).map(|member| &member.name).collect();
-    if !removed.is_empty() {
-        return format!("Dynamic quorum no longer counts {}.", name_nodes(membership, &removed));
+    let name_all = |is_selected: fn(&&Member) -> bool| {
+        let names: Vec<&String> =
+            without_vote().filter(is_selected).map(|member| &member.name).collect();
+        (!names.is_empty()).then(|| name_nodes(membership, &names))
+    };
+
+    if let Some(names) = name_all(|member| member.is_superseded) {
+        return Some(format!("Quorum was forced without {names}."));
+    }
+    if let Some(names) = name_all(|member| member.why_no_vote.as_deref() == Some(NOT_UP)) {
+        let witness = if votes.has_witness() { " The witness has a vote." } else { "" };
+        return Some(format!("Dynamic quorum no longer counts {names}.{witness}"));
+    }
+    if let Some(member) = without_vote().next() {
+        return Some(format!("{} has no vote ({}).", member.name, member.why_no_vote.as_ref()?));
     }
 
-    let node_reason = without_vote().find_map(|member| {
-        Some(format!("{} has no vote ({}).", member.name, member.why_no_vote.as_ref()?))
-    });
-    let witness_reason = membership.witness.as_ref().and_then(|witness| {
-        Some(format!("The witness has no vote: it is {}.", witness.why_no_vote.as_ref()?))
-    });
-    node_reason.or(witness_reason).unwrap_or_default()
+    // The recorded reason is not used, because it depends on reports that change without a record.
+    membership.witness.as_ref().filter(|witness| !witness.has_vote)?;
+    let why = if votes.total % 2 == 1 { " while the number of node votes is odd" } else { "" };
+    Some(format!("The witness has no vote{why}."))
 }
 
 /// Names the nodes, or their site if they are all of its nodes and more than one.

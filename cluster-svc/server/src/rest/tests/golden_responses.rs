@@ -111,6 +111,7 @@ fn group_response_matches_golden() {
                 "n1",
                 "n3"
               ],
+              "Priority": 2000,
               "Resources": [
                 "Web IP",
                 "Web Site"
