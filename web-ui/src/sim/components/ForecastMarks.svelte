@@ -29,7 +29,7 @@
   const right = $derived(Math.min(100, ...ends));
 
   const range = $derived(role?.Outage?.Text ?? 'no recovery');
-  /** The label stands at the end of the lane, clear of the strokes and of the new owner's name. */
+  /** The label is at the end of the lane, clear of the strokes and of the new owner's name. */
   const label = $derived.by(() => {
     const lastChange = 100 * timeline.axis.x(timeline.role(group)?.Spans.at(-1)?.From ?? 0);
     const room = ((100 - Math.max(right, lastChange, ...ends)) * width) / 100;
