@@ -154,6 +154,11 @@ impl HostingInputs<'_> {
                     resource runs here";
                 WitnessIntent::Host(vec![reason.to_owned()])
             }
+            QuorumStatus::Quorate if self.must_arbitrate_for_peer(&partition) => {
+                let reason = "no leader was elected, and a node with a newer log needs the witness \
+                    but cannot reach it";
+                WitnessIntent::Host(vec![reason.to_owned()])
+            }
             QuorumStatus::Quorate => WitnessIntent::Keep,
             QuorumStatus::Lost => {
                 WitnessIntent::Relinquish("its vote would not make a majority here")
@@ -205,6 +210,26 @@ impl HostingInputs<'_> {
                 .lease()
                 .is_some_and(|until| cx.now().since(until) >= cx.detection_time())
             && self.executor.active().any(|resource| state.is_quorum_resource(resource))
+    }
+
+    /// Whether a peer needs the witness by votes that this node has missed, and cannot reach the
+    /// device. The newer votes arrive only from a leader, and none is elected without the witness.
+    fn must_arbitrate_for_peer(&self, partition: &VecSet<NodeId>) -> bool {
+        let Contact { cx, peers, replicas, connectivity, .. } = self.contact;
+        let own_log_end = Some(replicas.own().last_term_and_index());
+        let needs_help =
+            |node: &NodeId| connectivity.lacks_witness(*node) && peers.log_end(*node) > own_log_end;
+
+        // An ordinary election is over by then.
+        let leaderless_since = self.contact.lease().unwrap_or_default().max(peers.started());
+        let has_waited = cx.now().since(leaderless_since) >= cx.detection_time();
+
+        has_waited
+            && partition.iter().any(needs_help)
+            && self.contact.witness_host().is_none()
+            && !self.may_get_lease()
+            && !self.arbiter.has_lost_to_rival()
+            && !self.membership.lineage().is_quorum_prevented()
     }
 
     /// Whether this node should arbitrate. The candidate is the owner of the quorum resource if it

@@ -96,3 +96,26 @@ fn witness_is_won_back_while_an_evicted_node_has_a_vote() {
         assert!(failures[0].text.contains("The request timed out"), "{failures:?}");
     }
 }
+
+/// n2 has missed the change that gave its vote to the witness, so it takes n2 and n3 for a
+/// majority. n3 knows better, but cannot reach the witness.
+#[test]
+fn node_with_outdated_votes_wins_the_witness_for_a_peer_that_cannot_reach_it() {
+    for (timing, limit) in [("lab", "10s"), ("real", "3min")] {
+        for (device, model) in [("disk", "node and disk"), ("share", "node and share")] {
+            super::assert_passes(&format!(
+                "nodes 3 timing {timing}
+                 {device} W
+                 quorum {model} W
+                 begin
+                 kill n2
+                 until votes n1 n3 witness
+                 cut storage of n3
+                 kill n1
+                 until quorum lost at n3
+                 start n2
+                 until quorum kept at n3 within {limit}"
+            ));
+        }
+    }
+}
