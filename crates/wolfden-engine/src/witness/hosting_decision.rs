@@ -132,6 +132,8 @@ impl HostingInputs<'_> {
         );
         if comes_online && is_claimed() {
             leave("the quorum resource belongs to another node")
+        } else if self.contact.replicas.witness().is_none() && may_leave() {
+            WitnessIntent::Relinquish("quorum has returned without the witness")
         } else {
             WitnessIntent::Keep
         }

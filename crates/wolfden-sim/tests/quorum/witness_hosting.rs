@@ -97,6 +97,30 @@ fn witness_is_won_back_while_an_evicted_node_has_a_vote() {
     }
 }
 
+/// The thawed n1 begins to arbitrate, and rejoins before its wait is over. Four nodes with a weight
+/// and a failed witness leave the lowest id without a vote.
+#[test]
+fn arbitration_is_aborted_when_quorum_returns_without_the_witness() {
+    super::assert_passes(
+        "nodes 5 timing lab
+         share W
+         quorum node and share W
+         begin
+         partition n2 | n1 n3 n4 n5
+         after 3s
+         freeze n1
+         after 3s
+         set NodeWeight 0 of n3
+         after 3s
+         cut witness
+         after 3s
+         heal
+         after 5s
+         expect W failed
+         expect votes n2 n4 n5",
+    );
+}
+
 /// n2 has missed the change that gave its vote to the witness, so it takes n2 and n3 for a
 /// majority. n3 knows better, but cannot reach the witness.
 #[test]
