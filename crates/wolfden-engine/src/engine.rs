@@ -122,6 +122,7 @@ impl Engine {
         if hang_detection::detect_hang(contact, self.membership.local(), elapsed, &mut self.out) {
             self.stop();
         }
+        self.membership.record_pause(&self.cx, elapsed);
 
         self.ticker.replay_idle_ticks(&self.cx, self.consensus.replicas_mut().own_mut());
         self.dispatch(event);

@@ -788,6 +788,11 @@ impl Membership {
 
     // ---- links ----
 
+    /// `pause` is the time since the last step.
+    pub(crate) fn record_pause(&mut self, cx: &Context, pause: Millis) {
+        self.connectivity.record_pause(cx, pause);
+    }
+
     pub(crate) fn update_connectivity(
         &mut self,
         cx: &Context,

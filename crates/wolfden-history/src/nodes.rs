@@ -16,8 +16,8 @@ use super::events::{Event, Silence};
 use super::fold::HistoryState;
 use super::incidents::{ActiveCut, Item, REACTION_MS, Step};
 use super::output::{
-    Countdown, IncidentKind, IncidentPhase, NamedKind, NodeLane, NodeSpan, NodeStatus,
-    QuorumStatus, Side, WitnessStatus,
+    Countdown, IncidentKind, NamedKind, NodeLane, NodeSpan, NodeStatus, QuorumStatus, Side,
+    WitnessStatus,
 };
 use super::record::{Cuts, Heartbeats, Member, MemberState, Membership, NodeReport, Process};
 use super::spans::Spans;
@@ -1005,17 +1005,6 @@ impl HistoryState {
 
         let votes = self.deciding_votes(number, name);
 
-        let thawed = self.just_thawed(number, name, membership);
-        if is_timeout && !is_long_lost && !thawed.is_empty() {
-            let reason = format!(
-                "{name} was running, but {} had missed its heartbeats while frozen",
-                nodes(thawed)
-            );
-            let event = Event::Removed { node: name.to_owned(), silence: None, votes };
-            self.incidents.add_item(number, Item::new(self.now, event).because([reason]));
-            return;
-        }
-
         // The missed heartbeats led to the arbitration, so they are not reported after it.
         if is_timeout
             && let Some(draft) = self.incidents.get(number)
@@ -1045,24 +1034,6 @@ impl HistoryState {
 
         let event = Event::Removed { node: name.to_owned(), silence, votes };
         self.incidents.add_item(number, Item::new(self.now, event).because(reasons));
-    }
-
-    /// The nodes that were thawed within the detection time. Empty unless the freezing of nodes
-    /// other than `removed` is the incident's only cause.
-    fn just_thawed(&self, number: u64, removed: &str, membership: &Membership) -> BTreeSet<String> {
-        let mut thawed = BTreeSet::new();
-        let Some(draft) = self.incidents.get(number) else { return thawed };
-        for item in draft.steps.iter().flat_map(|step| &step.items) {
-            match &item.event {
-                Event::Frozen { node, .. } if node != removed => {}
-                Event::Thawed { node, .. } if self.now < item.at + membership.detection_ms => {
-                    thawed.insert(node.clone());
-                }
-                event if event.phase() == IncidentPhase::Cause => return BTreeSet::new(),
-                _others => {}
-            }
-        }
-        thawed
     }
 
     /// The votes of the side that has just removed a node. `None` after the plain failure of one

@@ -79,17 +79,6 @@ fn removal_names_the_heartbeat_properties() {
     );
 }
 
-/// n1 has the only vote, and n2 sends heartbeats throughout.
-#[test]
-fn removal_by_a_thawed_node_does_not_blame_the_healthy_node() {
-    let run = play_checked(
-        "nodes 2\nset LowerQuorumPriorityNodeID 2\ngroup Web on n1\nresource App in Web\n\
-         online Web\nbegin\nafter 1s\nfreeze n1\nafter 5s\nthaw n1\nafter 10s\n",
-    );
-    let reason = "n2 was running, but n1 had missed its heartbeats while frozen";
-    assert_reasons_in(&run.history, "removed n2", &[reason]);
-}
-
 #[test]
 fn one_cut_link_explains_which_node_had_to_leave() {
     let expected = ["n3 could reach n2 but not n1", "n1 stayed because it has the lower node ID"];

@@ -129,6 +129,8 @@ pub(super) struct OwnStatus {
 pub(crate) struct Connectivity {
     /// When each node was last heard directly, pruned or not.
     last_heard: VecMap<NodeId, Time>,
+    /// When this node last resumed after a pause in which it could not hear any node.
+    resumed_at: Time,
     probes: VecMap<NodeId, Probes>,
     /// The newest link state of each other node, and the local time at which it was made.
     states: VecMap<NodeId, (LinkState, Time)>,
@@ -357,6 +359,14 @@ impl Connectivity {
         }
     }
 
+    /// Records the time since this node's last step. If it was frozen for a whole timeout, the
+    /// silence is its own, so every peer's timeout begins again.
+    pub(super) fn record_pause(&mut self, cx: &Context, pause: Millis) {
+        if pause >= cx.nearest_heartbeats().detection_time() {
+            self.resumed_at = cx.now();
+        }
+    }
+
     /// When `node` is declared down unless some node hears from it first.
     pub(crate) fn node_deadline(&self, cx: &Context, peers: &Peers, node: NodeId) -> Time {
         let running = self.states.get(&node).filter(|(state, _)| !state.has_service_stopped());
@@ -368,7 +378,8 @@ impl Connectivity {
         // A node that has just joined may so far have talked only to the previous leader. If it was
         // silent here at that time, its timeout starts with the join.
         let was_silent = |joined_at: &Time| heard_at + Millis(timeout.0 / 2) <= *joined_at;
-        self.join_time(cx, node).filter(was_silent).unwrap_or(heard_at) + timeout
+        let silent_since = self.join_time(cx, node).filter(was_silent).unwrap_or(heard_at);
+        silent_since.max(self.resumed_at) + timeout
     }
 
     /// When this node learned that `node` had joined. The view follows the state only at the next

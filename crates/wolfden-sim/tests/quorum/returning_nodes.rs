@@ -65,3 +65,19 @@ fn leader_that_missed_a_return_keeps_the_new_store() {
          until n3 is Up",
     );
 }
+
+/// n1 has the only vote. n2 sends heartbeats throughout, unless it is killed.
+#[test]
+fn thawed_node_does_not_count_its_own_pause_as_the_silence_of_a_peer() {
+    let frozen = "nodes 2 timing lab
+         set LowerQuorumPriorityNodeID 2
+         group Web on n2
+         resource App in Web
+         online Web
+         begin
+         freeze n1
+         after 5s";
+    let thawed = "thaw n1\nafter 5s";
+    super::assert_passes(&format!("{frozen}\n{thawed}\nexpect Web online on n2"));
+    super::assert_passes(&format!("{frozen}\nkill n2\n{thawed}\nexpect Web online on n1"));
+}
