@@ -5,7 +5,7 @@ use wolfden_api::codes::win32::{
     ERROR_CLUSTER_NODE_NOT_MEMBER, ERROR_CLUSTER_NODE_NOT_READY,
 };
 use wolfden_api::object::Object;
-use wolfden_api::{Millis, NodeId, Operation};
+use wolfden_api::{Millis, NodeId, Operation, Time};
 use wolfden_engine::Lineage;
 use wolfden_engine::replica::VoterId;
 use wolfden_engine::state::{CommandOutput, JoinClaim, NodeCommand, Removal};
@@ -108,6 +108,27 @@ fn node_rejoins_by_itself_only_as_a_member_of_the_newest_lineage() {
     let voter = Some(cluster.state.nodes[&NodeId(2)].voter);
     let other = JoinClaim::Rejoining { voter, lineage, request: 3 };
     assert_eq!(join(&mut cluster, "n2", OTHER_HOST, other), Err(ERROR_CLUSTER_NODE_NOT_MEMBER));
+}
+
+/// The first force dropped the entry that gave the old machine its voter id, so the cluster cannot
+/// know that the id is taken.
+#[test]
+fn machine_from_before_two_forces_does_not_displace_its_successor() {
+    for ids_ahead in [0, 1] {
+        let (mut cluster, _) = cluster();
+        let old_voter = VoterId(cluster.state.next_voter + ids_ahead);
+        let incarnation = cluster.state.nodes[&NodeId(1)].incarnation;
+        let first = Lineage::default().next(Time(1_000_000), 0);
+        let second = first.next(Time(2_000_000), 0);
+
+        cluster.apply(NodeCommand::QuorumForced { node: NodeId(1), incarnation, lineage: first });
+        cluster.fence_node(2);
+        assert_eq!(join(&mut cluster, "n2", OTHER_HOST, JoinClaim::Replacing), Ok(2));
+        cluster.apply(NodeCommand::QuorumForced { node: NodeId(1), incarnation, lineage: second });
+
+        let claim = JoinClaim::Rejoining { voter: Some(old_voter), lineage: second, request: 1 };
+        assert_eq!(join(&mut cluster, "n2", OWN_HOST, claim), Err(ERROR_CLUSTER_NODE_NOT_MEMBER));
+    }
 }
 
 #[test]
