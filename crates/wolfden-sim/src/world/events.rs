@@ -133,7 +133,12 @@ impl World {
                 self.schedule(self.now + FROZEN_RETRY_INTERVAL, sim_event);
             }
             SimEvent::Message { from, to, message } => {
-                if self.can_deliver(from, to, message.network) && self.is_responsive(to) {
+                // Real nodes learn of another lineage in a handshake, which needs both directions.
+                let needs_handshake =
+                    self.machines.get(&to).is_some_and(|m| m.lineage != message.lineage);
+                let arrives = self.can_deliver(from, to, message.network)
+                    && (!needs_handshake || self.is_connected(from, to));
+                if arrives && self.is_responsive(to) {
                     self.record_heartbeat(from, to, &message);
                     self.step(to, Event::Peer { from, message });
                 }

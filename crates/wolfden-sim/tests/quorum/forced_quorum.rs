@@ -131,6 +131,25 @@ fn one_link_stops_the_whole_older_side() {
     );
 }
 
+/// Nodes learn each other's lineage in a handshake, which needs both directions of a link.
+#[test]
+fn link_that_works_in_one_direction_does_not_stop_the_older_side() {
+    assert_passes(
+        "nodes 3
+         begin
+         partition n1 n2 | n3
+         after 10s
+         force n3
+         until settled
+         restore n3 to n1
+         after 10s
+         expect quorum kept at n1
+         restore n1 n3
+         after 1s
+         expect quorum lost at n2",
+    );
+}
+
 /// The force has not reached the log when the service dies.
 #[test]
 fn interrupted_force_is_completed_at_the_next_start() {
