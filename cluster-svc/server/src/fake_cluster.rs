@@ -145,6 +145,22 @@ impl FakeBackend {
         self.mutate(|inner| inner.cluster.set_voters(voters));
     }
 
+    /// Sets NodeWeight to 0 on every node, as if only absent nodes had a weight.
+    pub fn clear_node_weights(&self) {
+        self.mutate(|inner| {
+            for node in inner.cluster.state.nodes.values_mut() {
+                node.config.weight = 0;
+            }
+        });
+    }
+
+    /// Adds a problem to the node's report about the witness, if it has made one.
+    pub fn set_witness_problem(&self, node: NodeId, problem: &str) {
+        if let Some(report) = self.lock().status.reach_reports.get_mut(&node) {
+            report.problem = Some(problem.to_owned());
+        }
+    }
+
     /// Marks the node as started with prevent quorum.
     pub fn set_prevent_quorum(&self) {
         self.lock().status.prevent_quorum = true;

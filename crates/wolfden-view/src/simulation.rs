@@ -239,8 +239,12 @@ impl Conditions {
             }
         }
 
-        let reach = state.witness_reach(&local.reach_reports);
-        let with_problem = reach.iter().filter(|(_, seen)| seen.problem.is_some());
+        // Any member may have to arbitrate, whatever its weight.
+        let witness = state.quorum.witness.as_ref().map(|witness| witness.voter);
+        let members = state.up_nodes();
+        let with_problem = local.reach_reports.iter().filter(|(id, report)| {
+            members.contains(id) && Some(report.voter) == witness && report.problem.is_some()
+        });
         faults.storage = with_problem.map(|(id, _)| state.node_name(*id)).collect();
 
         Conditions {
@@ -249,7 +253,7 @@ impl Conditions {
             lacks_quorum: !local.quorate,
             is_at_rest: Survey::from(context).is_at_rest(),
             silent: all().filter(|name| is_member(name) && !reports.contains_key(name)).collect(),
-            is_witness_reachable: !reach.is_empty() && faults.storage.is_empty(),
+            is_witness_reachable: witness.is_some() && faults.storage.is_empty(),
             witness_confirmed_by: state
                 .nodes_confirming_witness(&local.reach_reports)
                 .map(|id| state.node_name(id))

@@ -428,6 +428,23 @@ fn simulation_snapshot_decodes_to_the_cluster_state() {
     });
 }
 
+/// A node with NodeWeight 0 arbitrates like any other, and may even have kept its vote.
+#[test]
+fn simulation_snapshot_has_the_witness_probes_of_nodes_without_weight() {
+    run_async(async {
+        let fake = FakeBackend::with_witness();
+        fake.clear_node_weights();
+        let server = TestServer::start(&fake).await;
+        let copy = server.get("/simulations/state").await;
+        assert_eq!(copy["Conditions"]["IsWitnessReachable"], true);
+
+        fake.set_witness_problem(NodeId(2), "the disk is gone");
+        let copy = server.get("/simulations/state").await;
+        assert_eq!(copy["Conditions"]["IsWitnessReachable"], false);
+        assert_eq!(copy["Conditions"]["Faults"]["Storage"], json!(["n2"]));
+    });
+}
+
 /// A node can learn of a new member from the leader before it receives that member's first
 /// heartbeat.
 #[test]
