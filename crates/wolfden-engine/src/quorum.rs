@@ -32,7 +32,7 @@ mod rules;
 mod survival_table;
 
 pub use advice::{Advice, Candidate, Score, advise};
-pub use explain::{explain, explain_last_known, explain_present};
+pub use explain::{NoVote, explain, explain_last_known, explain_present};
 pub use layout::{Layout, LayoutNode};
 pub use model::{
     HYBRID_SIZE, LEGACY_SIZE, Model, NODE_MAJORITY_SIZE, NodeVote, UnknownModelError, Voter, Votes,

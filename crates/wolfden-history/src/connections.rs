@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use wolfden_view::NOT_UP;
+use wolfden_engine::quorum::NoVote;
 
 use super::WITNESS;
 use super::fold::HistoryState;
@@ -190,12 +190,12 @@ fn explain_absent_vote(membership: &Membership, votes: &Votes) -> Option<String>
     if let Some(names) = name_all(|member| member.is_superseded) {
         return Some(format!("Quorum was forced without {names}."));
     }
-    if let Some(names) = name_all(|member| member.why_no_vote.as_deref() == Some(NOT_UP)) {
+    if let Some(names) = name_all(|member| member.why_no_vote == Some(NoVote::NotUp)) {
         let witness = if votes.has_witness() { " The witness has a vote." } else { "" };
         return Some(format!("Dynamic quorum no longer counts {names}.{witness}"));
     }
     if let Some(member) = without_vote().next() {
-        return Some(format!("{} has no vote ({}).", member.name, member.why_no_vote.as_ref()?));
+        return Some(format!("{} has no vote ({}).", member.name, member.why_no_vote?));
     }
 
     // The recorded reason is not used, because it depends on reports that change without a record.

@@ -8,8 +8,8 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
+use wolfden_engine::quorum::NoVote;
 use wolfden_engine::{Lineage, MembershipPhase};
-use wolfden_view::{NOT_MEMBER, NOT_UP};
 
 use super::WITNESS;
 use super::events::{Event, Silence};
@@ -1328,9 +1328,9 @@ impl HistoryState {
 
         let mut reasons = Vec::new();
         for member in survivors.iter().filter(|member| !member.has_vote) {
-            let why = match member.why_no_vote.as_deref() {
+            let why = match member.why_no_vote {
                 // The node has been started since this was recorded.
-                Some(NOT_UP) => format!(" ({NOT_MEMBER})"),
+                Some(NoVote::NotUp) => format!(" ({})", NoVote::NotMember),
                 Some(why) => format!(" ({why})"),
                 None => String::new(),
             };
@@ -1517,7 +1517,7 @@ fn explain_witness_vote(
 ) -> Option<String> {
     let witness = membership.witness.as_ref()?;
     if !witness.has_vote {
-        let why = witness.why_no_vote.as_ref().map(|why| format!(": it was {why}"));
+        let why = witness.why_no_vote.map(|why| format!(": it was {why}"));
         return Some(format!("the witness had no vote{}", why.unwrap_or_default()));
     }
 

@@ -452,7 +452,7 @@ fn membership(
         has_drain_failed: node.paused && node.drain == DrainStatus::Failed,
         is_superseded: state.needs_prevent_quorum(node),
         has_vote: voters.contains(&node.voter),
-        why_no_vote: why_node_has_no_vote(&votes, node, node.state == NodeState::Up),
+        why_no_vote: why_node_has_no_vote(state, &votes, node, node.state == NodeState::Up),
     };
 
     let is_impaired = |network: &&Network| {

@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use wolfden_api::Guid;
+use wolfden_engine::quorum::NoVote;
 use wolfden_engine::state::{HeartbeatSettings, MoveKind};
 use wolfden_engine::{Activity, Lineage, MembershipPhase};
 use wolfden_view::active_faults::ActiveFaults;
@@ -205,8 +206,7 @@ pub struct Member {
     /// Quorum was forced without this node, and it has not joined since.
     pub is_superseded: bool,
     pub has_vote: bool,
-    /// As `Why` in a [`VoterView`](wolfden_view::VoterView).
-    pub why_no_vote: Option<String>,
+    pub why_no_vote: Option<NoVote>,
 }
 
 /// Whether a node is a member, and if not, why.
@@ -234,8 +234,7 @@ pub struct Witness {
     pub kind: Option<wolfden_api::Witness>,
     pub host: Option<String>,
     pub has_vote: bool,
-    /// As `Why` in a [`WitnessView`](wolfden_view::WitnessView).
-    pub why_no_vote: Option<String>,
+    pub why_no_vote: Option<NoVote>,
 }
 
 /// A group in the replicated state.

@@ -71,8 +71,8 @@ pub use self::notices::{
     level_name, parse_level,
 };
 pub use self::quorum::{
-    NOT_MEMBER, NOT_UP, QuorumView, VoterView, WitnessProblemView, WitnessView,
-    why_node_has_no_vote, why_witness_has_no_vote,
+    QuorumView, VoterView, WitnessProblemView, WitnessView, why_node_has_no_vote,
+    why_witness_has_no_vote,
 };
 pub use self::refusal::{Outcome, RefusalBody, RefusalView, code_name};
 pub use self::registry::{

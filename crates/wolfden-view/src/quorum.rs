@@ -10,16 +10,13 @@
 use clusreg::VecSet;
 use serde::{Deserialize, Serialize};
 use wolfden_api::{Millis, NodeId, Witness};
-use wolfden_engine::quorum::{self, Model, NodeVote, Votes, WitnessVote};
+use wolfden_engine::quorum::{self, Model, NoVote, NodeVote, Votes, WitnessVote};
 use wolfden_engine::state::{ClusterState, Node, NodeState, ResourceState, WitnessState};
 use wolfden_engine::{Reach, ReachReport, ReachReports};
 
 use super::ViewContext;
 use crate::lookup;
 use crate::states;
-
-/// Why a witness that has failed has no vote.
-const NOT_USABLE: &str = "not usable";
 
 /// The votes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -237,30 +234,19 @@ fn missing_reach(state: &ClusterState, reports: &ReachReports) -> Vec<(NodeId, R
     reports
 }
 
-/// Why dynamic quorum has taken the vote of a node that has left.
-pub const NOT_UP: &str = "not up";
-
-/// Why a running node has no vote while it leaves, and until it has joined again.
-pub const NOT_MEMBER: &str = "not an active member";
-
 /// `None` if the node has a vote. Without quorum, `is_up` may also be true of a node that is
 /// running and has not joined.
-pub fn why_node_has_no_vote(votes: &Votes, node: &Node, is_up: bool) -> Option<String> {
-    let has_weight = votes.nodes.get(&node.id).is_some_and(|vote| vote.weight);
-    let reason = if votes.has_vote(node.id) {
-        return None;
-    } else if !has_weight && node.config.weight == 1 {
-        "only the disk has a vote"
-    } else if !has_weight {
-        "NodeWeight 0"
-    } else if !is_up {
-        NOT_UP
-    } else if node.state != NodeState::Up || node.leaving {
-        NOT_MEMBER
-    } else {
-        "vote removed to keep the total odd"
-    };
-    Some(reason.to_owned())
+pub fn why_node_has_no_vote(
+    state: &ClusterState,
+    votes: &Votes,
+    node: &Node,
+    is_up: bool,
+) -> Option<NoVote> {
+    Some(match NoVote::of_node(votes, node.id, is_up)? {
+        NoVote::OddTotal if node.state != NodeState::Up || node.leaving => NoVote::NotMember,
+        NoVote::OddTotal if state.quorum.forced_by.is_some() => NoVote::Forced,
+        reason => reason,
+    })
 }
 
 /// As a node with quorum sees it; `None` if the witness has a vote.
@@ -268,17 +254,17 @@ pub fn why_witness_has_no_vote(
     state: &ClusterState,
     votes: &Votes,
     reports: &ReachReports,
-) -> Option<String> {
-    let reason = if votes.witness_has_vote() {
+) -> Option<NoVote> {
+    if votes.witness_has_vote() {
         return None;
-    } else if missing_reach(state, reports).iter().any(|(_, report)| report.problem.is_some()) {
-        "not reachable from every node"
-    } else if witness_is_healthy(state, reports) {
-        "not needed, because the number of node votes is odd"
-    } else {
-        NOT_USABLE
-    };
-    Some(reason.to_owned())
+    }
+    if missing_reach(state, reports).iter().any(|(_, report)| report.problem.is_some()) {
+        return Some(NoVote::WitnessNotReached);
+    }
+    Some(match NoVote::of_witness(witness_is_healthy(state, reports)) {
+        NoVote::WitnessNotNeeded if state.quorum.forced_by.is_some() => NoVote::Forced,
+        reason => reason,
+    })
 }
 
 /// Describes a node's vote, with the reason if the vote is inactive. `up` is the result of
@@ -289,7 +275,7 @@ fn voter_view(
     up: &VecSet<NodeId>,
     node: &Node,
 ) -> VoterView {
-    let ViewContext { local, node_info, .. } = context;
+    let ViewContext { state, local, node_info, .. } = context;
     let vote =
         votes.nodes.get(&node.id).copied().unwrap_or(NodeVote { weight: false, dynamic: false });
     let is_up = up.contains(&node.id);
@@ -303,7 +289,7 @@ fn voter_view(
         vote: u32::from(votes.has_vote(node.id)),
         up: is_up,
         heard_ms: if node.id == node_info.node { Some(0) } else { last_heard_ms() },
-        why: why_node_has_no_vote(votes, node, is_up),
+        why: why_node_has_no_vote(state, votes, node, is_up).map(|reason| reason.to_string()),
     }
 }
 
@@ -329,7 +315,7 @@ fn witness_view(
     let why = if local.quorate || has_vote {
         why_witness_has_no_vote(state, votes, &local.reach_reports)
     } else {
-        Some(NOT_USABLE.to_owned())
+        Some(NoVote::WitnessNotUsable)
     };
 
     WitnessView {
@@ -342,7 +328,7 @@ fn witness_view(
         epoch: witness.host.map(|h| h.epoch),
         since_ms: witness.host.map(|h| local.cluster_time.since(h.since).0),
         healthy,
-        why,
+        why: why.map(|reason| reason.to_string()),
         not_reached_by,
     }
 }

@@ -1,6 +1,9 @@
 //! Each explanation names the property, rule or resource that decided the outcome.
 
+use wolfden_engine::quorum::NoVote;
 use wolfden_history::History;
+use wolfden_sim::scenario::{SimRunner, parse, run_script};
+use wolfden_sim::{Replicas, World};
 
 use super::cases::{play, play_at_sites};
 use super::play_checked;
@@ -196,6 +199,20 @@ fn node_that_has_not_rejoined_did_not_lose_its_vote_to_an_odd_total() {
     let engine = engines.next().expect("n3 runs");
     let state = engine.state();
     let node = &state.nodes[&engine.config().node];
-    let why = wolfden_view::why_node_has_no_vote(&state.votes_in_force(), node, true);
-    assert_eq!(why.as_deref(), Some("not an active member"));
+    let why = wolfden_view::why_node_has_no_vote(state, &state.votes_in_force(), node, true);
+    assert_eq!(why, Some(NoVote::NotMember));
+}
+
+/// Two of five nodes do not end the force, so only n1 votes.
+#[test]
+fn node_of_a_forced_cluster_did_not_lose_its_vote_to_an_odd_total() {
+    let text =
+        "nodes 5\nbegin\nkill n1 n2 n3 n4 n5\nforce n1\nstart n2\nuntil n2 is up\nuntil settled";
+    let mut runner = SimRunner::new(Replicas::Independent);
+    assert_eq!(run_script(&parse(text).expect("a valid scenario"), &mut runner), []);
+
+    let state = runner.world_ref().and_then(World::newest_state).expect("a cluster");
+    let node = state.find_node("n2").expect("a node");
+    let why = wolfden_view::why_node_has_no_vote(state, &state.votes_in_force(), node, true);
+    assert_eq!(why, Some(NoVote::Forced));
 }

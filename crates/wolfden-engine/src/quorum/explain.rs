@@ -4,7 +4,10 @@
 //! The text comes from running each failure through the rules, never from separate heuristics, so
 //! it matches what the cluster would do.
 
+use std::fmt;
+
 use clusreg::{VecMap, VecSet};
+use serde::{Deserialize, Serialize};
 use wolfden_api::NodeId;
 
 use super::model::{Voter, Votes};
@@ -66,6 +69,63 @@ pub fn explain_last_known(votes: &Votes, name: &dyn Fn(NodeId) -> String) -> Vec
     ]
 }
 
+/// Why a node or the witness has no vote.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum NoVote {
+    DiskOnly,
+    NoWeight,
+    NotUp,
+    /// The node is running, but is leaving or has not joined yet.
+    NotMember,
+    /// Only the node that has forced quorum votes.
+    Forced,
+    OddTotal,
+    WitnessNotNeeded,
+    WitnessNotReached,
+    WitnessNotUsable,
+}
+
+impl NoVote {
+    /// The reason as far as the votes show it; `None` if the node has a vote.
+    #[must_use]
+    pub fn of_node(votes: &Votes, node: NodeId, is_up: bool) -> Option<NoVote> {
+        let has_weight = votes.nodes.get(&node).is_some_and(|vote| vote.weight);
+        if votes.has_vote(node) {
+            None
+        } else if !has_weight && !votes.model().has_node_votes() {
+            Some(NoVote::DiskOnly)
+        } else if !has_weight {
+            Some(NoVote::NoWeight)
+        } else if !is_up {
+            Some(NoVote::NotUp)
+        } else {
+            Some(NoVote::OddTotal)
+        }
+    }
+
+    /// The reason for a witness without a vote, as far as its health shows it.
+    #[must_use]
+    pub fn of_witness(is_healthy: bool) -> NoVote {
+        if is_healthy { NoVote::WitnessNotNeeded } else { NoVote::WitnessNotUsable }
+    }
+}
+
+impl fmt::Display for NoVote {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            NoVote::DiskOnly => "only the disk has a vote",
+            NoVote::NoWeight => "NodeWeight 0",
+            NoVote::NotUp => "not up",
+            NoVote::NotMember => "not an active member",
+            NoVote::Forced => "not counted while quorum is forced",
+            NoVote::OddTotal => "vote removed to keep the total odd",
+            NoVote::WitnessNotNeeded => "not needed, because the number of node votes is odd",
+            NoVote::WitnessNotReached => "not reachable from every node",
+            NoVote::WitnessNotUsable => "not usable",
+        })
+    }
+}
+
 struct Explainer<'a> {
     votes: &'a Votes,
     up: &'a VecSet<NodeId>,
@@ -100,25 +160,14 @@ impl Explainer<'_> {
     /// Who has no vote, with the reason.
     fn describe_non_voters(&self) -> Option<String> {
         let mut entries = Vec::new();
-        for (id, node) in self.votes.nodes.iter().filter(|(id, _)| !self.votes.has_vote(**id)) {
-            let reason = if !node.weight && !self.votes.model().has_node_votes() {
-                "only the disk has a vote"
-            } else if !node.weight {
-                "NodeWeight 0"
-            } else if !self.up.contains(id) {
-                "not up"
-            } else {
-                "vote removed to keep the total odd"
-            };
-            entries.push(format!("{} ({reason})", (self.name)(*id)));
+        for id in self.votes.nodes.keys() {
+            if let Some(reason) = NoVote::of_node(self.votes, *id, self.up.contains(id)) {
+                entries.push(format!("{} ({reason})", (self.name)(*id)));
+            }
         }
 
         if let Some(vote) = self.votes.witness.filter(|vote| !vote.dynamic) {
-            let reason = if self.witness_healthy {
-                "not needed, because the number of node votes is odd"
-            } else {
-                "not usable"
-            };
+            let reason = NoVote::of_witness(self.witness_healthy);
             entries.push(format!("the {} ({reason})", vote.kind));
         }
         (!entries.is_empty()).then(|| format!("Not currently voting: {}.", entries.join(", ")))
