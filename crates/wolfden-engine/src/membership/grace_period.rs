@@ -410,7 +410,8 @@ impl Grace {
     fn needed_witness<'a>(&self, contact: Contact<'a>) -> Option<&'a WitnessState> {
         let Contact { cx, replicas, .. } = contact;
         let witness = cx.state().quorum.witness.as_ref()?;
-        let has_vote = replicas.own().voters().voters.contains(&witness.voter);
+        let has_vote = replicas.own().voters().voters.contains(&witness.voter)
+            || contact.has_newer_peer_without_witness();
 
         let heartbeats = self.current_heartbeats(cx);
         let age = Millis(heartbeats.detection_time().0 / 4);

@@ -251,6 +251,17 @@ impl<'a> Contact<'a> {
         electors
     }
 
+    /// Whether there is no quorum, and a peer with a newer log has tried in vain to reach the quorum
+    /// device. The witness then has a vote, even if this node has missed that change: it arrives
+    /// only from a leader.
+    pub(crate) fn has_newer_peer_without_witness(self) -> bool {
+        let own_log_end = Some(self.replicas.own().last_term_and_index());
+        let is_such_a_peer = |node: &NodeId| {
+            self.connectivity.lacks_witness(*node) && self.peers.log_end(*node) > own_log_end
+        };
+        !self.is_quorate() && self.electors().iter().any(is_such_a_peer)
+    }
+
     /// Where the witness votes, as far as this node knows: the node and the epoch.
     pub(crate) fn witness_host(self) -> Option<(NodeId, u64)> {
         if let Some(hosted) = self.replicas.witness() {

@@ -156,7 +156,7 @@ impl HostingInputs<'_> {
                     resource runs here";
                 WitnessIntent::Host(vec![reason.to_owned()])
             }
-            QuorumStatus::Quorate if self.must_arbitrate_for_peer(&partition) => {
+            QuorumStatus::Quorate if self.must_arbitrate_for_peer() => {
                 let reason = "no leader was elected, and a node with a newer log needs the witness \
                     but cannot reach it";
                 WitnessIntent::Host(vec![reason.to_owned()])
@@ -214,23 +214,16 @@ impl HostingInputs<'_> {
             && self.executor.active().any(|resource| state.is_quorum_resource(resource))
     }
 
-    /// Whether a peer needs the witness by votes that this node has missed, and cannot reach the
-    /// device. The newer votes arrive only from a leader, and none is elected without the witness.
-    fn must_arbitrate_for_peer(&self, partition: &VecSet<NodeId>) -> bool {
-        let Contact { cx, peers, replicas, connectivity, .. } = self.contact;
-        let own_log_end = Some(replicas.own().last_term_and_index());
-        let needs_help =
-            |node: &NodeId| connectivity.lacks_witness(*node) && peers.log_end(*node) > own_log_end;
-
-        // An ordinary election is over by then.
-        let leaderless_since = self.contact.lease().unwrap_or_default().max(peers.started());
-        let has_waited = cx.now().since(leaderless_since) >= cx.detection_time();
-
-        has_waited
-            && partition.iter().any(needs_help)
+    /// Whether this node arbitrates although its own votes do not need the witness. It first watches
+    /// the device for one detection time, in which an ordinary election would be over too.
+    fn must_arbitrate_for_peer(&self) -> bool {
+        let cx = self.contact.cx;
+        let has_watched = |since| cx.now().since(since) >= cx.detection_time();
+        self.arbiter.needed_since().is_some_and(has_watched)
+            && !self.membership.grace().has_live_rival()
+            && !self.contact.connectivity.lacks_witness(cx.node())
             && self.contact.witness_host().is_none()
             && !self.may_get_lease()
-            && !self.arbiter.has_lost_to_rival()
             && !self.membership.lineage().is_quorum_prevented()
     }
 
@@ -288,10 +281,14 @@ pub(super) fn quorum_depends_on_witness(contact: Contact<'_>) -> bool {
 /// Whether this partition lacks only the witness's vote.
 pub(super) fn is_witness_needed(contact: Contact<'_>) -> bool {
     let state = contact.cx.state();
-    state.quorum.witness.is_some()
-        && !contact.is_quorate()
-        && partition_status(state, &contact.electors(), WitnessAccess::Reachable)
-            == QuorumStatus::NeedsWitness
+    if state.quorum.witness.is_none() || contact.is_quorate() {
+        return false;
+    }
+    match partition_status(state, &contact.electors(), WitnessAccess::Reachable) {
+        QuorumStatus::NeedsWitness => true,
+        QuorumStatus::Quorate => contact.has_newer_peer_without_witness(),
+        QuorumStatus::Lost => false,
+    }
 }
 
 /// Like [`quorum_status`], but the majority without the witness includes orphaned voters.

@@ -143,3 +143,41 @@ fn node_with_outdated_votes_wins_the_witness_for_a_peer_that_cannot_reach_it() {
         }
     }
 }
+
+/// n2 has missed the change that gave its vote to the witness, and n3 cannot reach the witness.
+const OUTDATED_NODE: &str = "nodes 3 timing lab
+     disk W
+     quorum node and disk W
+     begin
+     kill n2
+     until votes n1 n3 witness
+     cut storage of n3";
+
+/// An empty witness would elect n3, whatever n1 had committed with the witness.
+#[test]
+fn node_with_outdated_votes_does_not_replace_a_lost_store() {
+    super::assert_passes(&format!(
+        "{OUTDATED_NODE}
+         kill n1
+         until quorum lost at n3
+         device W loses data
+         start n2
+         after 20s
+         expect quorum lost at n3"
+    ));
+}
+
+/// A starting node that loses an arbitration logs event 1573.
+#[test]
+fn node_with_outdated_votes_does_not_challenge_a_living_host() {
+    super::assert_passes(&format!(
+        "{OUTDATED_NODE}
+         partition n1 | n2 n3
+         until quorum lost at n3
+         start n2
+         after 20s
+         expect no event 1573 at n2
+         kill n1
+         until quorum kept at n3 within 10s"
+    ));
+}
