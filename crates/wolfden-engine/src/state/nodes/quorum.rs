@@ -496,7 +496,7 @@ impl ClusterState {
 
         self.quorum.lineage = lineage;
         // The entries that the force has dropped may have given out voter ids. The lineage's number
-        // is far above those, so no id is used twice.
+        // is a time in ms, and so far above those, unless this node's clock is behind the last force.
         self.next_voter = self.next_voter.max(lineage.number);
         self.quorum.first_voter = VoterId(self.next_voter);
         self.quorum.forcing_voter = self.nodes.get(&node).map_or(VoterId(0), |node| node.voter);
