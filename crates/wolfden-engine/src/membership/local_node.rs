@@ -29,6 +29,9 @@ use crate::outbox::Outbox;
 use crate::state::{Command, Node, NodeCommand, NodeState, RemovalCause, Resource};
 use crate::{Change, Component, MembershipPhase, quorum};
 
+/// A member that runs is heard within this many heartbeats of this node's start.
+const FIRST_CONTACT_HEARTBEATS: u64 = 2;
+
 /// This node's own lease and membership status.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct LocalMembership {
@@ -442,6 +445,8 @@ impl LocalMembership {
             Command::Node(NodeCommand::NodeReturned { node, incarnation, running })
         } else if is_member {
             Command::Node(NodeCommand::ResourcesLost { node, incarnation })
+        } else if may_yet_hear_a_member(contact) {
+            return;
         } else {
             start_report(contact)
         };
@@ -689,6 +694,21 @@ fn start_report(contact: Contact<'_>) -> Command {
     let cluster_starts =
         Command::Node(NodeCommand::ClusterStarts { node, seen_index: state.applied });
     Command::batch(vec![cluster_starts, started])
+}
+
+/// Whether it is too early to tell if the cluster is starting from scratch. A node with the only
+/// vote has quorum before the members have connected to it.
+fn may_yet_hear_a_member(contact: Contact<'_>) -> bool {
+    let Contact { cx, peers, .. } = contact;
+    let limit = Millis(cx.state().heartbeat_delay().0 * FIRST_CONTACT_HEARTBEATS);
+    let is_unheard_member = |node: &Node| {
+        node.id != cx.node() && node.state == NodeState::Up && peers.last_heard(node.id).is_none()
+    };
+
+    cx.now().since(peers.started()) < limit
+        && !cx.config().forced
+        && cx.state().nodes.values().any(is_unheard_member)
+        && !is_any_member_reachable(contact)
 }
 
 /// Whether any reachable incarnation is a member in the state. If none is, the cluster is starting

@@ -78,6 +78,30 @@ fn thawed_node_does_not_count_its_own_pause_as_the_silence_of_a_peer() {
          freeze n1
          after 5s";
     let thawed = "thaw n1\nafter 5s";
-    super::assert_passes(&format!("{frozen}\n{thawed}\nexpect Web online on n2"));
-    super::assert_passes(&format!("{frozen}\nkill n2\n{thawed}\nexpect Web online on n1"));
+    assert_passes(&format!("{frozen}\n{thawed}\nexpect Web online on n2"));
+    assert_passes(&format!("{frozen}\nkill n2\n{thawed}\nexpect Web online on n1"));
+}
+
+/// n1 is still a member, so this is no cold start, which would move Web to its preferred node.
+#[test]
+fn only_voter_that_restarts_waits_to_hear_the_members() {
+    assert_passes(
+        "nodes 3 timing lab
+         group Web on n2 preferred n3
+         resource App in Web
+         online Web
+         begin
+         kill n3
+         until votes n2
+         after 1s
+         kill n2
+         after 3s
+         start n3
+         cut n1 n2
+         start n2
+         after 300ms
+         restore n1 n2
+         after 10s
+         expect Web online on n2",
+    );
 }
