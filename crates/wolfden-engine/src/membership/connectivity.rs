@@ -359,10 +359,12 @@ impl Connectivity {
         }
     }
 
-    /// Records the time since this node's last step. If it was frozen for a whole timeout, the
-    /// silence is its own, so every peer's timeout begins again.
+    /// Records the time since this node's last step. If it was frozen for long enough to time out a
+    /// healthy peer, the silence is its own, so every peer's timeout begins again.
     pub(super) fn record_pause(&mut self, cx: &Context, pause: Millis) {
-        if pause >= cx.nearest_heartbeats().detection_time() {
+        // The last heartbeat may have arrived a whole interval before the pause.
+        let heartbeats = cx.nearest_heartbeats();
+        if pause.0 + heartbeats.delay.0 >= heartbeats.detection_time().0 {
             self.resumed_at = cx.now();
         }
     }

@@ -105,3 +105,23 @@ fn only_voter_that_restarts_waits_to_hear_the_members() {
          expect Web online on n2",
     );
 }
+
+/// The timeout counts from the last heartbeat, so a shorter pause can make it expire too. The peer
+/// may still find the link lost, but pruning takes longer than this test.
+#[test]
+fn pause_just_below_the_detection_time_does_not_time_out_a_peer() {
+    for ms in (0..250).step_by(25) {
+        assert_passes(&format!(
+            "nodes 2 timing lab
+             set LowerQuorumPriorityNodeID 2
+             begin
+             after {ms}ms
+             write at n1
+             freeze n1
+             after 980ms
+             thaw n1
+             after 100ms
+             expect no event 1135 at n1"
+        ));
+    }
+}
