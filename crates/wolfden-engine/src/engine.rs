@@ -946,7 +946,11 @@ impl Engine {
             return;
         }
         let Some(leader) = self.leader() else { return };
-        let proposals = self.requests.take_due_proposals(self.cx.now(), self.cx.resend_interval());
+        let proposals = self.requests.take_due_proposals(
+            self.cx.now(),
+            self.cx.resend_interval(),
+            self.membership.local().is_starting_cluster(),
+        );
         if proposals.is_empty() {
             return;
         }

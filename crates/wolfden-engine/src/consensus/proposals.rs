@@ -252,17 +252,19 @@ impl PendingRequests {
     }
 
     /// The proposals to send now: never sent, or last sent at least `resend_interval` ago. Marks
-    /// them as sent.
+    /// them as sent. With `holds_clients`, only the engine's own requests are due.
     pub(crate) fn take_due_proposals(
         &mut self,
         now: Time,
         resend_interval: Millis,
+        holds_clients: bool,
     ) -> Vec<Proposal> {
         let done_below = self.waiting.keys().next().copied().unwrap_or(self.next_sequence);
         let node = self.node;
         let incarnation = self.incarnation;
         self.waiting
             .iter_mut()
+            .filter(|(_, request)| !holds_clients || request.ticket.is_none())
             .filter(|(_, request)| {
                 request.sent_at.is_none_or(|at| now.since(at) >= resend_interval)
             })

@@ -48,6 +48,8 @@ pub(crate) struct LocalMembership {
     lapsed_at: Option<Time>,
     /// The pending request that reports this node's start or its lost resources.
     report_request: Option<u64>,
+    /// This node has found no running member, and its start has not been applied yet.
+    is_starting_cluster: bool,
     service_stop: Option<ServiceStop>,
     leaving: ShutdownPhase,
     /// When a stopping node gives up waiting for its vote to be removed.
@@ -112,8 +114,14 @@ impl LocalMembership {
         self.has_lease
     }
 
-    pub(super) fn has_caught_up(&self) -> bool {
+    pub(crate) fn has_caught_up(&self) -> bool {
         self.has_caught_up
+    }
+
+    /// Whether this node may yet report a cold start. Clients' requests wait until then, because
+    /// that report would hold back a group that they had brought online.
+    pub(crate) fn is_starting_cluster(&self) -> bool {
+        self.is_starting_cluster
     }
 
     pub(crate) fn keeps_running(&self) -> bool {
@@ -391,6 +399,9 @@ impl LocalMembership {
         {
             self.has_lapsed = true;
         }
+        if self.report_request.is_none() {
+            self.is_starting_cluster = false;
+        }
 
         // A node that leaves alone reports with NodeLeft. A shutdown of the whole cluster waits for
         // the lost resources.
@@ -445,9 +456,11 @@ impl LocalMembership {
             Command::Node(NodeCommand::NodeReturned { node, incarnation, running })
         } else if is_member {
             Command::Node(NodeCommand::ResourcesLost { node, incarnation })
-        } else if may_yet_hear_a_member(contact) {
-            return;
         } else {
+            self.is_starting_cluster = !is_any_member_reachable(contact);
+            if self.is_starting_cluster && may_yet_hear_a_member(contact) {
+                return;
+            }
             start_report(contact)
         };
         self.has_lapsed = false;
@@ -708,7 +721,6 @@ fn may_yet_hear_a_member(contact: Contact<'_>) -> bool {
     cx.now().since(peers.started()) < limit
         && !cx.config().forced
         && cx.state().nodes.values().any(is_unheard_member)
-        && !is_any_member_reachable(contact)
 }
 
 /// Whether any reachable incarnation is a member in the state. If none is, the cluster is starting

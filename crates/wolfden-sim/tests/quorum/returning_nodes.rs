@@ -125,3 +125,25 @@ fn pause_just_below_the_detection_time_does_not_time_out_a_peer() {
         ));
     }
 }
+
+/// The report of the cold start must not hold back a group that a client has just asked for.
+#[test]
+fn request_is_not_undone_by_a_late_report_of_the_cold_start() {
+    let all_at_once = "kill n1 n2 n3\nafter 5s\nstart n2 n3";
+    let only_voter = "kill n3\nuntil votes n2\nafter 1s\nkill n1 n2\nafter 5s\nstart n2";
+    for restart in [all_at_once, only_voter] {
+        assert_passes(&format!(
+            "nodes 3 timing lab
+             group Mail on n2 set ColdStartSetting 1
+             resource Store in Mail
+             online Mail
+             begin
+             {restart}
+             until quorum kept at n2
+             after 100ms
+             online Mail from n2
+             after 10s
+             expect Mail Online"
+        ));
+    }
+}
