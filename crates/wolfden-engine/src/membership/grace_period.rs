@@ -193,8 +193,9 @@ pub(crate) struct Grace {
     host_heartbeat: Option<(DeviceRecord, Time)>,
     /// The last poll showed that no rival is using the witness (G4).
     may_use_witness: bool,
-    /// The last poll showed that one is. Neither is known if the device cannot be read.
-    has_live_rival: bool,
+    /// Whether the last poll showed that one is. `None` if the device cannot be read, or has no
+    /// store for the witness that this node knows.
+    has_live_rival: Option<bool>,
     /// The grace requests last read from the device.
     device_requests: Vec<DeviceRecord>,
     /// The nodes for which a warning was logged that they are in grace although quorum was forced
@@ -220,7 +221,12 @@ impl Grace {
 
     /// Whether the quorum device shows that another node hosts the witness and has a majority.
     pub(crate) fn has_live_rival(&self) -> bool {
-        self.has_live_rival
+        self.has_live_rival == Some(true)
+    }
+
+    /// Whether the quorum device has the witness's store, and shows that no such node uses it.
+    pub(crate) fn is_witness_abandoned(&self) -> bool {
+        self.has_live_rival == Some(false)
     }
 
     /// The last poll failed, and the lease has not been renewed since.
@@ -435,7 +441,7 @@ impl Grace {
         let mut needed = self.needed_witness(contact);
         if needed.is_none() {
             self.is_device_unreachable = false;
-            self.has_live_rival = false;
+            self.has_live_rival = None;
         }
         if needed.is_none() || !wants_grace(contact, is_eligible) {
             needed = needed.filter(|_| watches_host);
@@ -515,7 +521,7 @@ impl Grace {
         let Some(DeviceRecords { host_heartbeat: Some(heartbeat), grace_requests }) = records
         else {
             self.may_use_witness = false;
-            self.has_live_rival = false;
+            self.has_live_rival = None;
             return;
         };
 
@@ -524,7 +530,7 @@ impl Grace {
         let detection = cx.state().heartbeats_between(cx.node(), heartbeat.node).detection_time();
         let is_stale = stamp.since(written).0 >= detection.0 / HOST_TIMEOUT_DIVISOR;
         self.may_use_witness = is_stale || heartbeat.lacks_majority || heartbeat.node == cx.node();
-        self.has_live_rival = !self.may_use_witness;
+        self.has_live_rival = Some(!self.may_use_witness);
 
         // G1: the witness has granted the request once it is stored on the device.
         let own_request = (cx.node(), cx.incarnation(), stamp);

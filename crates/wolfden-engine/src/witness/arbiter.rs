@@ -591,10 +591,10 @@ impl Arbiter {
         let round = self.round;
         let resource = witness.resource;
         self.phase = Phase::TakingOver { voter: witness.voter };
-        // A voter must never start with an empty store. Without quorum, this node may have missed
-        // the change that gave the witness its vote.
-        let may_create =
-            env.contact().is_quorate() && !env.replica().voters().voters.contains(&witness.voter);
+        // A voter must never start with an empty store. Unless its state is current, this node may
+        // have missed the change that gave the witness its vote.
+        let is_current = env.contact().is_quorate() && env.membership.local().has_caught_up();
+        let may_create = is_current && !env.replica().voters().voters.contains(&witness.voter);
         env.out.push(Effect::WitnessTake { round, resource, voter: witness.voter, may_create });
     }
 

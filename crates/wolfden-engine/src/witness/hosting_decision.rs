@@ -220,7 +220,7 @@ impl HostingInputs<'_> {
         let cx = self.contact.cx;
         let has_watched = |since| cx.now().since(since) >= cx.detection_time();
         self.arbiter.needed_since().is_some_and(has_watched)
-            && !self.membership.grace().has_live_rival()
+            && self.membership.grace().is_witness_abandoned()
             && !self.contact.connectivity.lacks_witness(cx.node())
             && self.contact.witness_host().is_none()
             && !self.may_get_lease()

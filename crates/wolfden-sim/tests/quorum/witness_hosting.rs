@@ -181,3 +181,25 @@ fn node_with_outdated_votes_does_not_challenge_a_living_host() {
          until quorum kept at n3 within 10s"
     ));
 }
+
+/// The witness has a new voter id, which n2 does not know.
+#[test]
+fn node_that_missed_a_new_store_does_not_challenge_a_living_host() {
+    super::assert_passes(
+        "nodes 3 timing lab
+         disk W
+         quorum node and disk W
+         begin
+         kill n2
+         until votes n1 n3 witness
+         device W loses data
+         after 10s
+         until votes n1 n3 witness
+         cut storage of n3
+         partition n1 | n2 n3
+         until quorum lost at n3
+         start n2
+         after 20s
+         expect no event 1573 at n2",
+    );
+}
