@@ -91,6 +91,14 @@ fn learners_do_not_split_the_vote_for_ever() {
     assert_eq!(outcome.violation, None);
 }
 
+/// In this storm, n1 is evicted while n3 waits to be added again, so n3 gets the id of n1.
+#[test]
+fn added_machine_takes_the_id_of_another_evicted_node() {
+    let (outcome, _) =
+        storm::run(Settings::new(99_041, Kind::Administering), Sabotage::default(), false);
+    assert_eq!(outcome.violation, None);
+}
+
 #[test]
 fn same_seed_gives_the_same_trace() {
     for (seed, kind) in [(3, Kind::Any), (11, Kind::Takeover), (5, Kind::ForcedQuorum)] {

@@ -598,8 +598,14 @@ impl World {
                 return;
             }
         };
+        let is_added = machine.rejoining.is_some_and(|rejoining| rejoining.is_added);
         if *node != id && self.machines.contains_key(node) {
-            return;
+            if !is_added {
+                return;
+            }
+            // The id is that of a node that was evicted meanwhile. Machines are kept by node id, so
+            // this one takes the place of that node's machine.
+            self.discard_store(*node);
         }
 
         self.discard_store(id);
