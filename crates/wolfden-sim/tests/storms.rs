@@ -2,8 +2,9 @@
 //!
 //! `WOLFDEN_SEEDS` sets the number of seeds per kind, and `WOLFDEN_FIRST_SEED` the first seed.
 
+use wolfden_api::{NodeId, Operation};
 use wolfden_sim::Sabotage;
-use wolfden_sim::storm::{self, Kind, Settings};
+use wolfden_sim::storm::{self, Action, Kind, Settings, TimedAction};
 
 pub(crate) fn env_number(name: &str, default: u64) -> u64 {
     std::env::var(name).ok().and_then(|n| n.parse().ok()).unwrap_or(default)
@@ -91,12 +92,19 @@ fn learners_do_not_split_the_vote_for_ever() {
     assert_eq!(outcome.violation, None);
 }
 
-/// In this storm, n1 is evicted while n3 waits to be added again, so n3 gets the id of n1.
+/// n1 is evicted while n3 waits to be added again, so n3 gets the id of n1.
 #[test]
 fn added_machine_takes_the_id_of_another_evicted_node() {
-    let (outcome, _) =
-        storm::run(Settings::new(99_041, Kind::Administering), Sabotage::default(), false);
-    assert_eq!(outcome.violation, None);
+    let settings =
+        Settings { nodes: 3, duration_ms: 120_000, ..Settings::new(99_041, Kind::Administering) };
+    let evict =
+        |id| Action::Client(NodeId(1), Operation::EvictNode { node: NodeId(id).into() }.into());
+    let actions = [(1_000, evict(3)), (15_000, Action::AddAgain(NodeId(3))), (25_000, evict(1))]
+        .map(|(at_ms, action)| TimedAction { at_ms, action });
+
+    let run = storm::run_with_actions(settings, Sabotage::default(), Some(&actions), true);
+    assert_eq!(run.outcome.violation, None);
+    assert!(run.trace.expect("it was requested").contains("Node 'n3' joins as node 1."));
 }
 
 #[test]
