@@ -273,6 +273,17 @@ fn cut_link_is_in_the_copy() {
     assert_eq!(forecast::tolerance(&cluster.copy()).expect("it is known").critical, ["n2"]);
 }
 
+/// The only node that runs must know that the shutdown was completed.
+#[test]
+fn copy_of_a_stopped_cluster_starts_a_group_on_its_preferred_node() {
+    let cluster = Cluster::new(
+        "nodes 3\ngroup Web on n2 preferred n3\nresource App in Web\n",
+        "cluster stop --wait 20\nstart n3\nwait 3s",
+    );
+    assert!(!cluster.copy().state.shutdown.stopping);
+    assert_eq!(destinations(&cluster.ask("start n2"))["Web"], ["n3"]);
+}
+
 #[test]
 fn cut_storage_is_in_the_copy() {
     let healthy = Cluster::new(WITH_DISK, "kill n3");

@@ -926,6 +926,9 @@ impl Engine {
         );
         if has_left {
             self.with_arbiter(|arbiter, env| arbiter.relinquish(env, "the service stops"));
+            // Otherwise, a node that restarts alone would show a shutdown that is still under way.
+            self.consensus.replicas_mut().own_mut().write_commit();
+            self.drain_replica();
             self.abort_client_requests();
             self.out.push(Effect::Stopped);
         }

@@ -311,7 +311,7 @@ pub enum Effect {
     /// The service is stopping because of a fault. The process must exit with an error so that its
     /// supervisor restarts it. [`Effect::Stopped`] follows.
     Fatal(String),
-    /// The node has released everything; the process may exit.
+    /// The node has released everything; the process may exit once its pending writes are done.
     Stopped,
 }
 

@@ -152,9 +152,15 @@ impl Replica {
         if self.deferred_commit.is_some_and(|deferred| is_overdue(deferred.since))
             && !self.is_waiting_for_disk()
         {
-            let writes = self.take_deferred_commit().into_iter().collect();
+            self.write_commit();
+        }
+    }
+
+    /// Writes the commit index now, if it was deferred.
+    pub(crate) fn write_commit(&mut self) {
+        if let Some(write) = self.take_deferred_commit() {
             self.issued += 1;
-            self.out.push(ReplicaOutput::Persist { n: self.issued, writes });
+            self.out.push(ReplicaOutput::Persist { n: self.issued, writes: vec![write] });
         }
     }
 

@@ -212,6 +212,8 @@ impl World {
             // There is no service manager here: only the script restarts services.
             Effect::Fatal(_) => {}
             Effect::Stopped => {
+                // A real service closes its store before it exits.
+                self.finish_writes(id, u64::MAX);
                 if self.machines.get(&id).is_some_and(|machine| machine.restarts_after_stop) {
                     self.start_soon(id);
                 }

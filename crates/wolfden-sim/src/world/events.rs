@@ -297,6 +297,14 @@ impl World {
 
     /// Applies all pending batches up to number `n` to the store, and notifies the engine.
     fn on_durable(&mut self, node: NodeId, n: u64) {
+        self.finish_writes(node, n);
+        if !self.sabotage.persisted_before_durable {
+            self.step(node, Event::Persisted { n });
+        }
+    }
+
+    /// Applies all pending batches up to number `n` to the store.
+    pub(super) fn finish_writes(&mut self, node: NodeId, n: u64) {
         let keep_previous = self.sabotage.store_rolls_back;
         let Some(machine) = self.machines.get_mut(&node) else { return };
         while machine.pending_writes.front().is_some_and(|(first, _, _)| *first <= n) {
@@ -311,9 +319,6 @@ impl World {
         let hard = machine.stored.hard_state;
         machine.confirmed = (hard.term, hard.commit);
         self.record_commits(node);
-        if !self.sabotage.persisted_before_durable {
-            self.step(node, Event::Persisted { n });
-        }
     }
 
     /// Stops the resources of a machine whose service is gone, or frozen beyond its lease.
