@@ -340,8 +340,8 @@ mod tests {
             prop_assert!(set.difference(&keys).eq(tree_set.difference(&tree_keys)) && set.intersection(&keys).eq(tree_set.intersection(&tree_keys)));
             prop_assert!((&set | &keys).into_iter().eq(&tree_set | &tree_keys));
             prop_assert_eq!(keys.is_subset(&set), tree_keys.is_subset(&tree_set));
-            let bytes = postcard::to_stdvec(&(tree, tree_set)).expect("serializable");
-            prop_assert_eq!(&postcard::to_stdvec(&(&map, &set)).expect("serializable"), &bytes);
+            let bytes = postcard::to_vec(&(tree, tree_set)).expect("serializable");
+            prop_assert_eq!(&postcard::to_vec(&(&map, &set)).expect("serializable"), &bytes);
             prop_assert_eq!(postcard::from_bytes(&bytes), Ok((map, set)));
         }
     }

@@ -99,7 +99,11 @@ fn parse_hex_bytes(text: &str) -> Option<Vec<u8>> {
             return None;
         }
         bytes.extend(
-            digits.chunks_exact(2).filter_map(|pair| u8::try_from(pair[0] * 16 + pair[1]).ok()),
+            digits
+                .as_chunks()
+                .0
+                .iter()
+                .filter_map(|[high, low]| u8::try_from(high * 16 + low).ok()),
         );
     }
     Some(bytes)

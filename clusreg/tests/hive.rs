@@ -177,7 +177,7 @@ fn serde_form_is_compact_and_checked() {
     let hive = hive_from(
         Batch::at("").create_key("A\\B").set_value("v", Value::binary(vec![9; 3])).create_key("C"),
     );
-    let bytes = postcard::to_stdvec(&hive).expect("writes");
+    let bytes = postcard::to_vec(&hive).expect("writes");
     // Root, A, B with one value, C: depth, name, time, values.
     assert_eq!(
         bytes,
@@ -190,13 +190,15 @@ fn serde_form_is_compact_and_checked() {
 }
 
 /// A hive written by hand as (depth, name, values).
-fn deserialize_keys(keys: &[(u32, &str, &[&str])]) -> Result<Hive, postcard::Error> {
+fn deserialize_keys(
+    keys: &[(u32, &str, &[&str])],
+) -> Result<Hive, impl std::fmt::Debug + PartialEq + use<>> {
     let values = |names: &[&str]| {
         names.iter().map(|name| (name.to_string(), Value::none())).collect::<Vec<_>>()
     };
     let list: Vec<_> =
         keys.iter().map(|(depth, name, names)| (*depth, *name, 0u64, values(names))).collect();
-    postcard::from_bytes(&postcard::to_stdvec(&list).expect("writes"))
+    postcard::from_bytes(&postcard::to_vec(&list).expect("writes"))
 }
 
 #[test]
@@ -253,7 +255,7 @@ proptest! {
         common in strategies::root_batch(),
         one_sided in proptest::option::of(strategies::root_batch()),
     ) {
-        let replica: Hive = postcard::from_bytes(&postcard::to_stdvec(&hive).expect("serializable")).expect("valid");
+        let replica: Hive = postcard::from_bytes(&postcard::to_vec(&hive).expect("serializable")).expect("valid");
         let mut left = hive.clone();
         let mut right = replica.clone();
         // A refused batch changes nothing, which is a case too.
@@ -293,16 +295,16 @@ proptest! {
 
     #[test]
     fn serde_round_trips(hive in strategies::hive()) {
-        let bytes = postcard::to_stdvec(&hive).expect("writes");
+        let bytes = postcard::to_vec(&hive).expect("writes");
         let read: Hive = postcard::from_bytes(&bytes).expect("reads its own form");
         prop_assert_eq!(read.bytes(), hive.bytes());
-        prop_assert_eq!(postcard::to_stdvec(&read).expect("writes"), bytes);
+        prop_assert_eq!(postcard::to_vec(&read).expect("writes"), bytes);
         prop_assert_eq!(read, hive);
     }
 
     #[test]
     fn damaged_serde_forms_never_panic(hive in strategies::hive(), at in any::<prop::sample::Index>(), flip in 1u8.., cut in any::<prop::sample::Index>()) {
-        let mut bytes = postcard::to_stdvec(&hive).expect("writes");
+        let mut bytes = postcard::to_vec(&hive).expect("writes");
         let index = at.index(bytes.len());
         bytes[index] ^= flip;
         let _ = postcard::from_bytes::<Hive>(&bytes);
@@ -315,7 +317,7 @@ proptest! {
         for (index, batch) in batches.iter().enumerate() {
             let at = FileTime(index as u64);
             // The second replica is restored from a snapshot before each batch.
-            two = postcard::from_bytes(&postcard::to_stdvec(&two).expect("writes")).expect("reads");
+            two = postcard::from_bytes(&postcard::to_vec(&two).expect("writes")).expect("reads");
             prop_assert_eq!(one.apply(batch, at), two.apply(batch, at));
             prop_assert_eq!(&one, &two);
         }

@@ -50,9 +50,10 @@ pub fn decode_multi_sz(bytes: &[u8]) -> Option<Vec<String>> {
 
 /// Code units of little-endian bytes.
 fn from_bytes(bytes: &[u8]) -> Option<Vec<WCHAR>> {
-    bytes.len().is_multiple_of(2).then(|| {
-        bytes.chunks_exact(2).map(|pair| WCHAR::from_le_bytes([pair[0], pair[1]])).collect()
-    })
+    bytes
+        .len()
+        .is_multiple_of(2)
+        .then(|| bytes.as_chunks().0.iter().copied().map(WCHAR::from_le_bytes).collect())
 }
 
 /// Reads text from a pointer that crossed the interface. `None` for NULL.

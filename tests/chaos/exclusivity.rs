@@ -105,10 +105,8 @@ impl ExclusivityProbes {
         for entry in fs::read_dir(&self.folder).into_iter().flatten().flatten() {
             let name = entry.file_name().to_string_lossy().into_owned();
             let bytes = fs::read(entry.path()).unwrap_or_default();
-            let times: Vec<u64> = bytes
-                .chunks_exact(8)
-                .map(|chunk| u64::from_ne_bytes(chunk.try_into().unwrap_or_default()))
-                .collect();
+            let times: Vec<u64> =
+                bytes.as_chunks().0.iter().copied().map(u64::from_ne_bytes).collect();
             // Skip an instance that has not written its times yet.
             if let ([first, last], Some((resource, instance))) =
                 (times.as_slice(), name.split_once('@'))

@@ -172,10 +172,7 @@ fn encode_key(hive: &Hive, path: &str) -> Option<Vec<u8>> {
     }
 
     // postcard refuses only sequences that do not know their length, and a Vec does.
-    Some(
-        postcard::to_stdvec(&out)
-            .expect("names, numbers and bytes can always be written to memory"),
-    )
+    Some(postcard::to_vec(&out).expect("names, numbers and bytes can always be written to memory"))
 }
 
 /// Puts a stored key into the hive and returns its path and time; `None` if the record is not a

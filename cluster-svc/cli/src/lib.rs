@@ -51,7 +51,6 @@ const INTERNAL_COMMANDS: &[&str] =
     &["service", "monitor", "wine", "guard", "watchdog", "sample-ledger", "sample-web"];
 
 /// Runs the command line `arguments`, without the program's name.
-#[must_use]
 pub fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
     let arguments: Vec<OsString> = arguments.into_iter().collect();
     if let Some(name) =

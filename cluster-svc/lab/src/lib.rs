@@ -115,7 +115,6 @@ use print_line;
 
 /// Runs a lab until Ctrl-C, SIGTERM or `POST /lab/end`, printing its address when ready. Returns
 /// once it has fully stopped.
-#[must_use]
 pub fn run(options: LabOptions) -> ExitCode {
     init_tracing();
     http::open_file_limit::raise_limit();

@@ -71,7 +71,7 @@ impl<'a> Reader<'a> {
 
 /// The UTF-16 code units of little-endian bytes. An odd byte at the end is ignored.
 pub(crate) fn utf16_units(bytes: &[u8]) -> Vec<u16> {
-    bytes.chunks_exact(2).map(|pair| u16::from_le_bytes([pair[0], pair[1]])).collect()
+    bytes.as_chunks().0.iter().copied().map(u16::from_le_bytes).collect()
 }
 
 /// Referent ids count up from here, as they do on Windows.

@@ -85,7 +85,7 @@ async fn upgrade_connection(
 
 async fn list_nodes(service: &ClusapiService) -> HttpResponse {
     match service.handler.handle(Request::Nodes).await {
-        Response::Nodes(nodes) => match postcard::to_stdvec(&nodes) {
+        Response::Nodes(nodes) => match postcard::to_vec(&nodes) {
             Ok(body) => {
                 ([(header::CONTENT_TYPE, "application/octet-stream")], body).into_response()
             }

@@ -223,7 +223,6 @@ pub struct ReadyLine {
 }
 
 /// Runs a service with these arguments (without the program name); returns when it has stopped.
-#[must_use]
 pub fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
     let arguments: Vec<OsString> = arguments.into_iter().collect();
     let process_args: Vec<OsString> = std::env::args_os().collect();

@@ -233,11 +233,8 @@ fn required_dependencies<T: ResourceType>() -> Result<Vec<String>, u32> {
     let names =
         property_list::parse_values(&output).expect("a value list").into_iter().map(|entry| {
             assert_eq!(entry.syntax, CLUSPROP_SYNTAX_NAME);
-            let units: Vec<u16> = entry
-                .data
-                .chunks_exact(2)
-                .map(|unit| u16::from_le_bytes([unit[0], unit[1]]))
-                .collect();
+            let units: Vec<u16> =
+                entry.data.as_chunks().0.iter().copied().map(u16::from_le_bytes).collect();
             String::from_utf16(&units).expect("valid UTF-8").trim_end_matches('\0').to_owned()
         });
     Ok(names.collect())

@@ -6,6 +6,7 @@
 //! [`FrameCodec::read`] and [`FrameCodec::write`]; other callers use [`FrameCodec::encode`],
 //! [`FrameCodec::body_length`] and [`decode`].
 
+use std::convert::Infallible;
 use std::io::{self, ErrorKind, Read, Write};
 
 use serde::Serialize;
@@ -48,12 +49,20 @@ pub enum FrameError {
     Io(#[from] io::Error),
 }
 
+/// Why postcard could not append a value to a vector.
+pub type EncodeError = postcard::SerializerError<Infallible, Infallible>;
+/// Why postcard could not read a value from a slice.
+pub type DecodeError = postcard::DeserializerError<postcard::UnexpectedEnd, Infallible>;
+
 /// Why the body of a frame is not a message.
 #[derive(Debug, thiserror::Error)]
 pub enum MalformedBody {
+    /// The message cannot be encoded.
+    #[error("{0}")]
+    Encode(EncodeError),
     /// The bytes do not encode the message's type.
     #[error("{0}")]
-    Postcard(postcard::Error),
+    Decode(DecodeError),
     /// This many bytes follow the message.
     #[error("{0} bytes are left over")]
     TrailingBytes(usize),
@@ -90,10 +99,10 @@ impl FrameCodec {
     /// # Errors
     /// [`FrameError::TooLong`].
     pub fn encode<T: Serialize>(self, message: &T) -> Result<Vec<u8>, FrameError> {
-        let frame = postcard::to_extend(message, vec![0; LENGTH_BYTES]);
-        let mut frame = frame.map_err(|error| FrameError::Malformed {
+        let mut frame = vec![0; LENGTH_BYTES];
+        postcard::to_extend(message, &mut frame).map_err(|error| FrameError::Malformed {
             bytes: 0,
-            reason: MalformedBody::Postcard(error),
+            reason: MalformedBody::Encode(error),
         })?;
 
         let length = self.check_length((frame.len() - LENGTH_BYTES) as u64)?;
@@ -162,7 +171,7 @@ pub fn decode<T: DeserializeOwned>(body: &[u8]) -> Result<T, FrameError> {
     match postcard::take_from_bytes(body) {
         Ok((message, [])) => Ok(message),
         Ok((_, rest)) => Err(malformed(MalformedBody::TrailingBytes(rest.len()))),
-        Err(error) => Err(malformed(MalformedBody::Postcard(error))),
+        Err(error) => Err(malformed(MalformedBody::Decode(error))),
     }
 }
 

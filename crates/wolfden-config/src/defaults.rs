@@ -196,7 +196,7 @@ fn add_new_witness(
         ("File Share Witness", built_in_types::FILE_SHARE_WITNESS, Some(path), delay)
     };
     let timing = document.cluster.timing.or(cluster.map(|state| state.config.timing()));
-    let interval = Some(interval).filter(|_| timing == Some(Timing::Lab));
+    let interval = (timing == Some(Timing::Lab)).then_some(interval);
     // A former witness is used again as it is.
     let is_new = cluster.is_none_or(|state| state.find_resource(name).is_none());
     let parameters = path.into_iter().chain(interval).filter(|_| is_new);

@@ -201,7 +201,7 @@ impl Wait {
     /// The text that a client sends to `POST /settled` to continue waiting.
     #[must_use]
     pub fn to_token(&self) -> String {
-        BASE64.encode(postcard::to_stdvec(self).expect("a wait has no unusual types"))
+        BASE64.encode(postcard::to_vec(self).expect("a wait has no unusual types"))
     }
 
     /// Reads the result of [`Wait::to_token`].

@@ -148,10 +148,10 @@ impl Description {
         let limit = |entry: &Entry<'_>| entry.data.try_into().ok().map(u64::from_le_bytes);
         let text =
             |entry: &Entry<'_>| if let Value::Sz(text) = field(entry)? { Some(text) } else { None };
-        let choice = |pair: &[Entry<'_>]| {
+        let choice = |[name, number]: &[Entry<'_>; 2]| {
             let number =
-                if let Some(Value::Dword(number)) = field(&pair[1]) { Some(number) } else { None };
-            Some(Choice { name: text(&pair[0])?, number })
+                if let Some(Value::Dword(number)) = field(number) { Some(number) } else { None };
+            Some(Choice { name: text(name)?, number })
         };
 
         let decode_one = |property: &Property<'_>| {
@@ -180,7 +180,7 @@ impl Description {
                 value: field(value),
                 unit: text(unit),
                 help: text(help),
-                choices: choices.chunks_exact(2).filter_map(choice).collect(),
+                choices: choices.as_chunks().0.iter().filter_map(choice).collect(),
                 ..from_format_entry(property)?
             })
         };

@@ -19,11 +19,7 @@ const CLUS_OBJECT_RESOURCE: u32 = 1;
 
 fn decode_u32s(response: (u32, Vec<u8>)) -> Vec<u32> {
     assert_eq!(response.0, ERROR_SUCCESS);
-    response
-        .1
-        .chunks_exact(4)
-        .map(|bytes| u32::from_le_bytes([bytes[0], bytes[1], bytes[2], bytes[3]]))
-        .collect()
+    response.1.as_chunks().0.iter().copied().map(u32::from_le_bytes).collect()
 }
 
 #[test]

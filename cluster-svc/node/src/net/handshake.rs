@@ -70,7 +70,7 @@ impl Transcript {
     fn mac(&self, secret: &Secret, role: Role, message: &[u8]) -> Hmac<Sha256> {
         let mut mac = Hmac::<Sha256>::new_from_slice(secret.as_str().as_bytes())
             .expect("HMAC takes a key of any length");
-        mac.update(&postcard::to_stdvec(&(role, self, message)).expect("always serializable"));
+        mac.update(&postcard::to_vec(&(role, self, message)).expect("always serializable"));
         mac
     }
 
@@ -160,7 +160,7 @@ async fn run_client(
         accepted.find(|secret| transcript.verify(secret, Role::Listener, &[], &challenge.proof));
     let secret = secret.ok_or(HandshakeError::WrongSecret)?;
 
-    let message = postcard::to_stdvec(request).map_err(io::Error::other)?;
+    let message = postcard::to_vec(request).map_err(io::Error::other)?;
     let proof = transcript.prove(secret, Role::Caller, &message);
     send(stream, &SignedRequest { message, proof }).await?;
     Ok((receive(stream).await?, secret.clone()))
@@ -296,7 +296,7 @@ mod tests {
                 let listener_nonce = challenge.nonce;
                 let transcript =
                     Transcript { version: format::VERSION, caller_nonce: nonce, listener_nonce };
-                let message = postcard::to_stdvec(&join_request()).expect("within the size limit");
+                let message = postcard::to_vec(&join_request()).expect("within the size limit");
                 let proof = transcript.prove(&secret, role, &message);
                 let mut signed = SignedRequest { message, proof };
                 change(&mut signed);

@@ -119,7 +119,7 @@ impl JoinToken {
     pub fn encode(&self) -> String {
         format!(
             "{TOKEN_PREFIX}{}",
-            BASE64.encode(postcard::to_stdvec(self).expect("a token is always serializable"))
+            BASE64.encode(postcard::to_vec(self).expect("a token is always serializable"))
         )
     }
 

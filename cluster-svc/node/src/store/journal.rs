@@ -361,7 +361,7 @@ fn rewrite(
     stored: &StoredState,
 ) -> Result<(File, u64, u32), StoreError> {
     let mut bytes = magic();
-    let header = postcard::to_stdvec(&header).expect("the header is serializable");
+    let header = postcard::to_vec(&header).expect("the header is serializable");
     let checksum = crc32fast::hash(&header);
     bytes.push(u8::try_from(header.len()).unwrap_or(0));
     bytes.extend(header);
@@ -395,7 +395,7 @@ fn rewrite(
 
 /// Appends a frame to `buffer` and returns its checksum.
 fn encode_frame(previous_checksum: u32, writes: &[Write], buffer: &mut Vec<u8>) -> u32 {
-    let content = postcard::to_stdvec(writes).expect("writes are always serializable");
+    let content = postcard::to_vec(writes).expect("writes are always serializable");
     let length =
         u32::try_from(content.len()).expect("a batch is far smaller than 4 GiB").to_le_bytes();
     let checksum = frame_checksum(previous_checksum, length, &content);

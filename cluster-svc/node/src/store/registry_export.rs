@@ -15,6 +15,7 @@ use std::{fs, io};
 use clusreg::Hive;
 use clusreg::store::{Db, HiveStore, StoreError, TreeOp};
 use wolfden_api::Time;
+use wolfden_api::frame::{DecodeError, EncodeError};
 use wolfden_engine::replica::RaftSnapshot;
 use wolfden_engine::state::ClusterState;
 use wolfden_os::atomic_files;
@@ -205,7 +206,9 @@ impl RegistryExporter {
 #[derive(Debug, thiserror::Error)]
 enum ExportError {
     #[error(transparent)]
-    Codec(#[from] postcard::Error),
+    Decode(#[from] DecodeError),
+    #[error(transparent)]
+    Encode(#[from] EncodeError),
     #[error(transparent)]
     Store(#[from] StoreError),
     #[error(transparent)]
@@ -219,7 +222,7 @@ fn write_copy(folder: &Path, source: ExportSource) -> Result<(), ExportError> {
         ExportSource::Snapshot(snapshot) => Arc::new(ClusterState::from_bytes(&snapshot.data)?),
         ExportSource::State(state) => state,
     };
-    let position = postcard::to_stdvec(&(state.applied, state.at))?;
+    let position = postcard::to_vec(&(state.applied, state.at))?;
     let folder = OpenFolder::open(folder)?;
     let mut copy = open_copy(&folder.path.join(SLED_DIR))?;
     Ok(copy.commit(&state.hive, &[TreeOp::put(META_TREE, POSITION_KEY, position)])?)

@@ -157,7 +157,7 @@ async fn hung_registry_export_does_not_block_writes() {
     std::fs::create_dir(folder.path().join("registry")).expect("folder exists");
     assert!(Command::new("mkfifo").arg(&pipe).status().expect("mkfifo exists").success());
     let state =
-        postcard::to_stdvec(&wolfden_engine::state::ClusterState::empty()).expect("serializable");
+        postcard::to_vec(&wolfden_engine::state::ClusterState::empty()).expect("serializable");
     let (file, _) = StoreFile::open(folder.path(), VOTER).expect("opened");
     let mut store = Store::start(file, LogWriter::silent()).expect("thread spawned");
     for n in 1..=3 {

@@ -203,7 +203,7 @@ impl CloudDevice {
 }
 
 fn encode(content: &impl Serialize) -> Vec<u8> {
-    postcard::to_stdvec(&(format::VERSION, content)).expect("a vector takes any data")
+    postcard::to_vec(&(format::VERSION, content)).expect("a vector takes any data")
 }
 
 impl CloudStore {

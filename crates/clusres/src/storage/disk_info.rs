@@ -363,8 +363,7 @@ fn fixed_wide_string(text: &str, units: usize) -> Vec<u8> {
 
 /// Decodes a NUL-terminated UTF-16 string.
 fn decode_wide_string(bytes: &[u8]) -> Option<String> {
-    let units: Vec<u16> =
-        bytes.chunks_exact(2).map(|pair| u16::from_le_bytes([pair[0], pair[1]])).collect();
+    let units: Vec<u16> = bytes.as_chunks().0.iter().copied().map(u16::from_le_bytes).collect();
     let end = units.iter().position(|unit| *unit == 0)?;
     String::from_utf16(&units[..end]).ok()
 }

@@ -126,7 +126,7 @@ impl Value {
             return None;
         }
 
-        let units = self.data.chunks_exact(2).map(|pair| u16::from_le_bytes([pair[0], pair[1]]));
+        let units = self.data.as_chunks().0.iter().copied().map(u16::from_le_bytes);
         let characters = char::decode_utf16(units.take_while(|unit| *unit != 0));
         let mut text = String::with_capacity(self.data.len() / 2);
         text.extend(characters.map(|decoded| decoded.unwrap_or(char::REPLACEMENT_CHARACTER)));
@@ -166,7 +166,7 @@ impl Value {
 
     /// The data as UTF-16 units; an odd last byte is left out.
     pub fn utf16_units(&self) -> Vec<u16> {
-        self.data.chunks_exact(2).map(|pair| u16::from_le_bytes([pair[0], pair[1]])).collect()
+        self.data.as_chunks().0.iter().copied().map(u16::from_le_bytes).collect()
     }
 }
 
@@ -207,8 +207,8 @@ fn push_utf16(data: &mut Vec<u8>, text: &str) {
     if text.is_ascii() {
         // Fast path for ASCII, the usual case.
         data.resize(begin + 2 * text.len(), 0);
-        for (unit, byte) in data[begin..].chunks_exact_mut(2).zip(text.bytes()) {
-            unit[0] = byte;
+        for (unit, byte) in data[begin..].as_chunks_mut().0.iter_mut().zip(text.bytes()) {
+            *unit = [byte, 0];
         }
     } else {
         for unit in text.encode_utf16() {

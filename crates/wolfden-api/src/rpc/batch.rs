@@ -57,8 +57,7 @@ pub fn parse(bytes: &[u8]) -> Result<Vec<RegCommand>, ParseError> {
         if !length.is_multiple_of(2) {
             return Err(ParseError::UnterminatedName);
         }
-        let units: Vec<u16> =
-            name.chunks_exact(2).map(|pair| u16::from_le_bytes([pair[0], pair[1]])).collect();
+        let units: Vec<u16> = name.as_chunks().0.iter().copied().map(u16::from_le_bytes).collect();
         let Some((0, text)) = units.split_last() else {
             return Err(ParseError::UnterminatedName);
         };

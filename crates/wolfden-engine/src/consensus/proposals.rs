@@ -310,7 +310,7 @@ fn no_quorum() -> Refusal {
 
 /// Refuses a command that no entry of the log can hold.
 fn check_size(command: &Command) -> Result<(), Refusal> {
-    let bytes = postcard::experimental::serialized_size(command).unwrap_or(usize::MAX);
+    let bytes = postcard::serialized_size(command).unwrap_or(usize::MAX);
     if bytes <= MAX_COMMAND_BYTES {
         return Ok(());
     }

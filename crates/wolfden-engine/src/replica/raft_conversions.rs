@@ -45,7 +45,7 @@ pub(super) fn entry_from_raft(raw: eraftpb::Entry) -> LogEntry {
 }
 
 pub(super) fn change_bytes(change: VoterChange) -> Vec<u8> {
-    postcard::to_allocvec(&change).expect("a change of two small fields always encodes")
+    postcard::to_vec(&change).expect("a change of two small fields always encodes")
 }
 
 fn change_from_bytes(bytes: &[u8]) -> VoterChange {

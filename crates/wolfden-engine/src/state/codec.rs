@@ -7,6 +7,7 @@
 //! field of those needs no new format: it is marked `serde(skip)`.
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use wolfden_api::frame::DecodeError;
 
 use super::command::LogBatch;
 use super::model::cluster_state::ClusterState;
@@ -15,14 +16,14 @@ impl ClusterState {
     /// Serializes the state for a snapshot.
     #[must_use]
     pub fn to_bytes(&self) -> Vec<u8> {
-        postcard::to_stdvec(self).expect("cluster state is serializable")
+        postcard::to_vec(self).expect("cluster state is serializable")
     }
 
     /// Reads the data of a snapshot.
     ///
     /// # Errors
     /// When it is damaged, or another version wrote it.
-    pub fn from_bytes(bytes: &[u8]) -> Result<ClusterState, postcard::Error> {
+    pub fn from_bytes(bytes: &[u8]) -> Result<ClusterState, DecodeError> {
         postcard::from_bytes(bytes)
     }
 }
@@ -31,14 +32,14 @@ impl LogBatch {
     /// The data of an entry of the log.
     #[must_use]
     pub fn to_bytes(&self) -> Vec<u8> {
-        postcard::to_stdvec(self).expect("proposals are serializable")
+        postcard::to_vec(self).expect("proposals are serializable")
     }
 
     /// Reads the data of an entry.
     ///
     /// # Errors
     /// When it is damaged, or another version wrote it.
-    pub fn from_bytes(bytes: &[u8]) -> Result<LogBatch, postcard::Error> {
+    pub fn from_bytes(bytes: &[u8]) -> Result<LogBatch, DecodeError> {
         postcard::from_bytes(bytes)
     }
 }

@@ -386,14 +386,14 @@ fn messages_and_outputs_round_trip_through_postcard() {
     let mut snapshot = message(MessageKind::Snapshot);
     snapshot.snapshot = Some(snapshot_at(5, 2));
     for message in [append.clone(), snapshot] {
-        let bytes = postcard::to_allocvec(&message).expect("the value is serializable");
+        let bytes = postcard::to_vec(&message).expect("the value is serializable");
         assert_eq!(postcard::from_bytes::<RaftMessage>(&bytes), Ok(message));
     }
     replica.receive(append).expect("the message is valid");
     let outputs = replica.drain();
     assert!(outputs.iter().any(|out| matches!(out, ReplicaOutput::Persist { .. })));
     for out in outputs {
-        let bytes = postcard::to_allocvec(&out).expect("the value is serializable");
+        let bytes = postcard::to_vec(&out).expect("the value is serializable");
         assert_eq!(postcard::from_bytes::<ReplicaOutput>(&bytes), Ok(out));
     }
     // Damaged bytes are an error, not a panic.

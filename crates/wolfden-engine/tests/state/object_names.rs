@@ -71,7 +71,7 @@ fn legacy_groups_that_differ_only_in_case_are_found_by_exact_name() {
     let old = Batch::at(format!("Groups\\{second}")).set_value("Name", Value::sz("änne"));
     cluster.state.hive.apply(&old, clusreg::FileTime(1)).expect("the batch is valid");
     // Round-trip the state through serialization, as when it is read from a store.
-    let bytes = postcard::to_stdvec(&cluster.state).expect("a state is serializable");
+    let bytes = postcard::to_vec(&cluster.state).expect("a state is serializable");
     let state: ClusterState = postcard::from_bytes(&bytes).expect("the state round-trips");
     cluster.state = state.clone();
     let found = |name: &str| state.find_group(name).map(|group| group.id);

@@ -205,7 +205,7 @@ mod tests {
         let (mut others, _expected) = clients.join().expect("no panic");
         let mut next = [0];
         stream.read_exact(&mut next).expect("the rest is still there");
-        assert_eq!((greeting, next, stream.read_timeout().ok()), (b'!', [b'?'], Some(None)));
+        assert_eq!((greeting, next, stream.read_timeout().ok()), (b'!', *b"?", Some(None)));
         assert!(others.iter_mut().all(|other| other.read(&mut next).is_ok_and(|count| count == 0)));
         assert!(
             accept_one(&listener, read_byte, |is_pending| is_pending)
