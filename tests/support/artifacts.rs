@@ -141,15 +141,10 @@ pub fn cargo() -> Command {
     wolfden_prerequisites::commands::cargo()
 }
 
-/// This profile's output folder: the test's executable is in `deps` below it.
+/// This profile's output folder, such as `target/debug`.
 fn profile_dir() -> PathBuf {
     let test_exe = std::env::current_exe().expect("the path of this executable");
-    let folder = test_exe.parent().expect("the path has a parent");
-    if folder.ends_with("deps") {
-        folder.parent().map(Path::to_owned).unwrap_or_default()
-    } else {
-        folder.to_owned()
-    }
+    wolfden_os::libraries::program_folder(&test_exe).expect("the path has a parent").to_owned()
 }
 
 /// Builds with this test's profile and with the features of `cargo test --workspace`, so nothing is

@@ -24,7 +24,8 @@ const LIBRARIES: [&str; 2] = ["clusapi", "resutils"];
 /// Libraries of resource types that labs use.
 const TYPES: [&str; 2] = ["hello_resource", "stand_in"];
 /// What is built for all that.
-pub(crate) const PACKAGES: [&str; 4] = ["cluster-svc", "clusapi", "resutils", "wolfden-testing"];
+pub(crate) const PACKAGES: [&str; 6] =
+    ["cluster-svc", "clusapi", "resutils", "hello-resource", "stand-in", "wolfden-testing"];
 /// The documents outside `docs` and `examples`.
 const DOCUMENTS: [&str; 8] = [
     "LICENSE-MIT",
@@ -62,10 +63,7 @@ pub(crate) fn install(root: &Path, built: Option<&Path>, target: &Target) -> Res
         installer.link(&format!("wolfden/{name}"), &root.join("lib").join(name))?;
     }
     for name in &TYPES.map(|name| target.library_file(name)) {
-        // Cargo leaves the library of a dependency in `deps`.
-        let top_level = built.join(name);
-        let from = if top_level.is_file() { top_level } else { built.join("deps").join(name) };
-        installer.copy(&from, &private_dir.join(name))?;
+        installer.copy(&built.join(name), &private_dir.join(name))?;
     }
 
     installer.copy_dir(&built.join(WINDOWS), &private_dir.join(WINDOWS))?;

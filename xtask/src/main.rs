@@ -124,8 +124,8 @@ fn bench(arguments: &[OsString]) -> Result<()> {
     // features of dev-dependencies.
     let packages = install::PACKAGES.join(" -p ");
     run(&mut cargo(&format!(
-        "build --release --locked -p {packages} -p arbitration-algorithms -p hello-resource -p \
-         wolfden-tests --lib --bin cluster --bin bench"
+        "build --release --locked -p {packages} -p arbitration-algorithms -p wolfden-tests \
+         --lib --bin cluster --bin bench"
     )))?;
     run(&mut cargo("build --release --locked -p wolfden-sim --example large_cluster"))?;
 

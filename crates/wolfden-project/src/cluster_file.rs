@@ -22,9 +22,6 @@ use wolfden_import::Source;
 /// The name of a project's configuration file.
 pub const PROJECT_FILE: &str = "cluster.toml";
 
-/// Environment variable that overrides `[[library folder]]`. `cargo test` needs it, because it keeps
-/// a library apart from the package's programs.
-const LIBRARY_FOLDER_VARIABLE: &str = "WOLFDEN_LIBRARY_FOLDER";
 /// The private properties of built-in types that hold one path on the node.
 const PATH_PROPERTIES: [&str; 2] = ["ScriptFilepath", "CurrentDirectory"];
 /// The most problems that an error lists.
@@ -325,8 +322,7 @@ fn uses_library_folder(resource: &Resource) -> bool {
 /// Fills in `[[library folder]]`. For a Windows DLL, also writes the paths that begin with a
 /// reference or lead into the file's `folder` as Wine needs them.
 fn adapt_to_library(resource: &mut Resource, library: &Path, folder: &Path) {
-    let library_folder = std::env::var_os(LIBRARY_FOLDER_VARIABLE).map(PathBuf::from);
-    let library_folder = library_folder.as_deref().or(library.parent()).unwrap_or(folder);
+    let library_folder = library.parent().unwrap_or(folder);
     let is_for_windows = is_windows_file(library);
 
     for (name, value) in &mut resource.parameters {

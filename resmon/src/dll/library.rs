@@ -360,8 +360,7 @@ fn cluster_api_paths(name: &str, resource_library: &Path) -> Vec<PathBuf> {
     let file = libloading::library_filename(name);
     let mut paths = Vec::new();
     if let Ok(executable) = wolfden_os::current_exe() {
-        // Cargo builds dependencies into this folder.
-        paths.push(executable.with_file_name("deps").join(&file));
+        paths.extend(wolfden_os::libraries::find_built(&executable, name));
     }
     paths.extend(search_paths(name));
     paths.push(resource_library.with_file_name(&file));

@@ -15,7 +15,7 @@ use wolfden_api::codes::control;
 use wolfden_api::codes::win32::ERROR_SUCCESS;
 
 use crate::fake_service::{FakeService, timing, type_spec};
-use crate::fixture_libraries::{self, cluster_api_dir};
+use crate::fixture_libraries;
 
 const AVOID_CALLS: &str = include_str!("../../../docs/reference/data/avoid-calls.csv");
 const SIGNATURES: [&str; 2] = [
@@ -100,8 +100,7 @@ fn every_table_row_is_reported_exactly_where_it_is_forbidden() {
     assert!(rows().iter().all(|(row, _)| !row.starts_with("CLUSCTL")
         || control::ALL.iter().any(|t| t.iter().any(|(name, _)| name == row))));
     let dir = tempfile::tempdir().expect("a folder");
-    let library =
-        fixture_libraries::compile_linked(&forbidden_calls_source(), dir.path(), cluster_api_dir());
+    let library = fixture_libraries::compile_linked(&forbidden_calls_source(), dir.path());
     check(&library, GuardMode::Fail);
     check(&library, GuardMode::Warn);
 }

@@ -62,29 +62,20 @@ pub(crate) fn panicking_library() -> &'static Path {
     })
 }
 
-/// The folder with `libclusapi` and `libresutils`.
-pub(crate) fn cluster_api_dir() -> &'static Path {
-    static BUILT: OnceLock<PathBuf> = OnceLock::new();
-    BUILT.get_or_init(|| {
-        wolfden_test_support::c_fixtures::dependency_library("clusapi")
-            .parent()
-            .expect("a file is in a folder")
-            .to_owned()
-    })
-}
-
-/// Compiles C source that calls the cluster API, found in `api_dir`, into a resource library in
-/// `dir`.
-pub(crate) fn compile_linked(source: &str, dir: &Path, api_dir: &Path) -> PathBuf {
+/// Compiles C source that is linked with the cluster API into a resource library in `dir`.
+pub(crate) fn compile_linked(source: &str, dir: &Path) -> PathBuf {
     let (file, library) =
         (dir.join("linked.c"), dir.join(format!("liblinked{}", std::env::consts::DLL_SUFFIX)));
     std::fs::write(&file, source).expect("the folder is writable");
-    let (search_path, run_path) =
-        (format!("-L{}", api_dir.display()), format!("-Wl,-rpath,{}", api_dir.display()));
+    let link_args = ["resutils", "clusapi"].map(|name| {
+        let api = wolfden_test_support::c_fixtures::dependency_library(name);
+        let folder = api.parent().expect("a file is in a folder");
+        format!("-Wl,{},-rpath,{}", api.display(), folder.display())
+    });
     wolfden_test_support::c_fixtures::compile_library(
         &file,
         &library,
-        &[search_path.as_str(), run_path.as_str(), "-lresutils", "-lclusapi"],
+        &link_args.each_ref().map(String::as_str),
     );
     library
 }

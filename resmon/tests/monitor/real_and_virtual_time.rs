@@ -26,8 +26,8 @@ use crate::fake_service::{
     FakeService, Hive, TIMEOUT, handle_registry_call, resource_key_path, timing, type_spec,
 };
 use crate::fixture_libraries::{
-    build_variant, cluster_api_dir, compile_linked, misbehaving_library, quorum_library,
-    v2_library, versions_library,
+    build_variant, compile_linked, misbehaving_library, quorum_library, v2_library,
+    versions_library,
 };
 
 const ID: Guid = Guid(1);
@@ -212,11 +212,8 @@ fn rebuilt_library_is_reloaded_alike() {
 #[test]
 fn library_linked_with_clusapi_reads_its_registry_key_alike() {
     let dir = tempfile::tempdir().expect("a folder");
-    let library = compile_linked(
-        include_str!("../fixtures/reads_registry_with_clusapi.c"),
-        dir.path(),
-        cluster_api_dir(),
-    );
+    let library =
+        compile_linked(include_str!("../fixtures/reads_registry_with_clusapi.c"), dir.path());
     compare(&library, "Linked", "linked", |session| {
         lifecycle(session);
         session.wait_for_log(&format!("Number: {ERROR_SUCCESS} {REG_DWORD} 7"));
@@ -236,7 +233,7 @@ fn forbidden_calls_in_entry_points_are_refused_and_reported_alike() {
     let forbidden = [(TRANSITIONS, 22 + 67 + 16), (OTHERS, 22 + 67)];
 
     let dir = tempfile::tempdir().expect("a folder");
-    let library = compile_linked(&forbidden_calls_source(), dir.path(), cluster_api_dir());
+    let library = compile_linked(&forbidden_calls_source(), dir.path());
     let [real, simulated] = [Session::in_process, Session::in_virtual_time].map(|open| {
         let mut session = open(&library, "Forbidden", "guarded");
         session.expect(&["Opened"]);

@@ -16,7 +16,7 @@ use wolfden_api::{Guid, Millis};
 use wolfden_client::discovery::{ENDPOINT_VARIABLE, NO_CLUSTER};
 
 use crate::fake_service::{FakeService, resource_key_path, timing, type_spec};
-use crate::fixture_libraries::{cluster_api_dir, compile_linked, counter_library, hello_library};
+use crate::fixture_libraries::{compile_linked, counter_library, hello_library};
 
 #[test]
 fn a_rust_library_is_loaded_and_uses_the_registry() {
@@ -231,11 +231,8 @@ fn a_library_without_startup_is_refused() {
 #[test]
 fn a_library_that_is_linked_with_the_cluster_api_reads_its_properties() {
     let dir = tempfile::tempdir().expect("a folder");
-    let library = compile_linked(
-        include_str!("../fixtures/reads_registry_with_clusapi.c"),
-        dir.path(),
-        cluster_api_dir(),
-    );
+    let library =
+        compile_linked(include_str!("../fixtures/reads_registry_with_clusapi.c"), dir.path());
     let mut service = FakeService::start(&[(ENDPOINT_VARIABLE, NO_CLUSTER)]);
     service.set_number(1, "Number", 7);
     assert_eq!(service.open(1, "linked", type_spec("Linked", &library), timing()), Status::Opened);

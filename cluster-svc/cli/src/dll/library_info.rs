@@ -194,11 +194,11 @@ fn needed_libraries(file: &ElfFile64<'_, Endianness>) -> Vec<String> {
 /// `LD_LIBRARY_PATH`, then the system folders.
 fn search_paths(folder: &Path, name: &str) -> Vec<PathBuf> {
     let mut folders = vec![folder.to_owned()];
-    folders.extend(
-        wolfden_os::current_exe()
-            .iter()
-            .flat_map(|exe| ["", "deps"].map(|dir| exe.with_file_name(dir))),
-    );
+    if let Ok(executable) = wolfden_os::current_exe() {
+        let stem = name.strip_prefix("lib").and_then(|name| name.strip_suffix(".so"));
+        let built = stem.and_then(|stem| wolfden_os::libraries::find_built(&executable, stem));
+        folders.extend(built.unwrap_or(executable).parent().map(Path::to_owned));
+    }
     if let Some(paths) = std::env::var_os("LD_LIBRARY_PATH") {
         folders.extend(std::env::split_paths(&paths));
     }
@@ -281,8 +281,8 @@ fn find_wide_strings(bytes: &[u8]) -> Vec<String> {
     let mut run = String::new();
     // A string can start at an even or an odd offset.
     for start in [0, 1] {
-        for pair in bytes.get(start..).unwrap_or_default().chunks_exact(2) {
-            match (pair[0], pair[1]) {
+        for &[low, high] in bytes.get(start..).unwrap_or_default().as_chunks().0 {
+            match (low, high) {
                 (letter @ 0x20..0x7F, 0) => run.push(char::from(letter)),
                 (0, 0) if NAME_CHARS.contains(&run.len()) && found.len() < MAX_STRINGS => {
                     found.insert(std::mem::take(&mut run));

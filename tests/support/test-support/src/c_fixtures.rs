@@ -3,7 +3,6 @@
 //!
 //! A relative source path starts at the root of the workspace. Warnings are errors.
 
-use std::env::consts::{DLL_PREFIX, DLL_SUFFIX};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
@@ -13,21 +12,15 @@ pub fn workspace_root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(3).expect("the package is in a workspace")
 }
 
-/// The shared library of a crate that the calling test depends on. Cargo builds it into the test's
-/// own folder.
+/// The shared library of a crate that the calling test depends on.
 ///
 /// # Panics
-/// If it is not there.
+/// If it has not been built.
 #[must_use]
 pub fn dependency_library(crate_name: &str) -> PathBuf {
     let test = std::env::current_exe().expect("a test has an executable");
-    let library = test.with_file_name(format!("{DLL_PREFIX}{crate_name}{DLL_SUFFIX}"));
-    assert!(
-        library.exists(),
-        "{} is missing; add its package to the dev-dependencies",
-        library.display()
-    );
-    library
+    wolfden_os::libraries::find_built(&test, crate_name)
+        .unwrap_or_else(|| panic!("{crate_name} is missing; add it to the dev-dependencies"))
 }
 
 /// Compiles one file into the resource library `output`. `link_args` follow the source.
