@@ -123,7 +123,7 @@
   <p class="message" role="status">Loading the engine…</p>
 {/if}
 {#if view !== null}
-  {@const shown = view}
+  {const shown = $derived(view)}
   <div class="head short" aria-busy={isBusy} data-testid="playground-head">
     <HeadlineText view={shown} heading="h3">
       {#snippet more()}

@@ -113,7 +113,7 @@
 />
 
 <TopBar section={page?.section} onSkip={() => main.focus()} />
-<main bind:this={main} tabindex="-1" class:grey={cluster.quorumLost || cluster.isUnreachable}>
+<main bind:this={main} tabindex="-1" class={{ grey: cluster.quorumLost || cluster.isUnreachable }}>
   {#if importedFiles.names !== null}
     {#await import('./sim/components/ImportedCluster.svelte') then { default: ImportedCluster }}<ImportedCluster
       />{/await}

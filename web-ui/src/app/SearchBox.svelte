@@ -155,7 +155,7 @@
           <div role="group" aria-label={heading}>
             {#if text.trim() === ''}<div class="label" aria-hidden="true">{heading}</div>{/if}
             {#each members as result, position (position)}
-              {@const index = results.indexOf(result)}
+              {const index = $derived(results.indexOf(result))}
               <div
                 id="{id}-{index}"
                 role="option"

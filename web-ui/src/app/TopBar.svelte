@@ -52,8 +52,7 @@
 </script>
 
 <header
-  class="top"
-  class:simulation={sim.isActive}
+  class={['top', { simulation: sim.isActive }]}
   data-testid={sim.isActive ? 'sim-bar' : undefined}
 >
   <button type="button" class="btn skip" onclick={onSkip}>Skip to content</button>
@@ -71,8 +70,7 @@
     {/if}
   </span>
   <span
-    class="live"
-    class:sr-only={sim.isActive}
+    class={['live', { 'sr-only': sim.isActive }]}
     role="status"
     title={cluster.info?.AnsweredBy ? `Answered by ${cluster.info.AnsweredBy}` : undefined}
     data-testid="connection"
@@ -88,9 +86,9 @@
   </span>
   <nav class="sections" aria-label="Sections">
     {#each Object.entries(SECTIONS) as [name, href] (name)}
-      {@const problem = problems[name as Section]}
+      {const problem = $derived(problems[name as Section])}
       <a {href} aria-current={name === section ? 'page' : undefined} data-testid="nav-{name}">
-        {name}{#if problem?.count}<span class="badge" class:warning={problem.isWarning}>
+        {name}{#if problem?.count}<span class={['badge', { warning: problem.isWarning }]}>
             {problem.count}<span class="sr-only"> {problem.text}</span>
           </span>{/if}
       </a>

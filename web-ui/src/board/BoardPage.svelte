@@ -44,7 +44,7 @@
   {:else}
     <StatusHeader />
     {#if sim.isActive}<BranchBar />{/if}
-    <div class="parts" class:simulated={sim.isActive}>
+    <div class={['parts', { simulated: sim.isActive }]}>
       <BoardStage />
       {#if appearance.isPresenting && cluster.history !== null}
         <StepStrip {client} />

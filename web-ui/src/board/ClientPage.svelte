@@ -42,7 +42,7 @@
       role, add a <code>[client]</code> table to the cluster file.{/if}
   </PageHeader>
 {:else}
-  {@const isFailing = client.Outages.at(-1)?.To === null}
+  {const isFailing = $derived(client.Outages.at(-1)?.To === null)}
   <PageHeader {...headline(client, isFailing)}>
     {#if client.Kind === 'Ledger'}
       The client appends numbered entries to <NameLink kind="Group" name={client.Group} /> at
@@ -80,10 +80,10 @@
           </thead>
           <tbody>
             {#each client.Outages.toReversed() as outage (outage.From)}
-              {@const from = Date.parse(outage.From)}
+              {const from = $derived(Date.parse(outage.From))}
               <tr data-testid="client-outage">
                 <td>{formatTime(from)}</td>
-                <td class:error-text={outage.To === null}>
+                <td class={{ 'error-text': outage.To === null }}>
                   {formatDuration(outage.DurationMs)}{outage.To === null ? ' so far' : ''}
                 </td>
                 <td>{outage.Failed}</td>

@@ -29,8 +29,7 @@
       {#each positions as [node, xs] (node)}
         {#if node === null}
           <path
-            class="failed"
-            class:ongoing={client.Outages.at(-1)?.To === null}
+            class={['failed', { ongoing: client.Outages.at(-1)?.To === null }]}
             d={path(xs, 'm-2.5 -2.5l5 5m0-5l-5 5')}
             data-testid="client-failures"
           />

@@ -60,7 +60,7 @@
   {/snippet}
   {#snippet aboveLane()}<ForecastMarks group={name} width={timeline.width} />{/snippet}
   {#if group !== undefined}
-    {@const isRunning = group.State === 'Online' || group.State === 'PartialOnline'}
+    {const isRunning = $derived(group.State === 'Online' || group.State === 'PartialOnline')}
     <div class="row-actions">
       <ActionMenu
         label="Move"

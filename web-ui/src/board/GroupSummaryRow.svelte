@@ -54,8 +54,7 @@
 <svelte:window bind:scrollY bind:innerHeight />
 
 <div
-  class="board-row"
-  class:tall={hasCurve}
+  class={['board-row', { tall: hasCurve }]}
   data-testid="summary-{summary.key}"
   data-count={summary.members.length}
 >
@@ -65,7 +64,7 @@
     </button>
   </div>
   <div class="facts two">
-    <span class="status-label" class:bad={summary.isBad}>
+    <span class={['status-label', { bad: summary.isBad }]}>
       <Icon name={summary.icon} size={13} />{summary.state}
     </span>
     <span title={summary.note}>{summary.note}</span>
@@ -82,8 +81,10 @@
     style:padding-top="{firstVisible * rowHeight}px"
   >
     {#each visible as member (member.name)}
-      {@const span = spanAt(member.lane.Spans, timeline.at)}
-      {@const style = ROLE_STYLES[timeline.isUnknown ? 'Unknown' : (span?.State ?? 'Unknown')]}
+      {const span = $derived(spanAt(member.lane.Spans, timeline.at))}
+      {const style = $derived(
+        ROLE_STYLES[timeline.isUnknown ? 'Unknown' : (span?.State ?? 'Unknown')],
+      )}
       <div class="board-row member-row" data-testid="member">
         <div class="name">
           <button
@@ -96,7 +97,7 @@
           </button>
         </div>
         <div class="facts two">
-          <span class="status-label" class:bad={style.isBad}>
+          <span class={['status-label', { bad: style.isBad }]}>
             <Icon name={style.icon} size={12} />{span?.Node}
           </span>
           <span>

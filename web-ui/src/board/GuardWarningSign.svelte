@@ -21,7 +21,9 @@
 </script>
 
 {#if findings[0] !== undefined}
-  {@const text = `${role}: ${formatCount(findings.length, 'warning')} about its code. ${findings[0].Text}`}
+  {const text = $derived(
+    `${role}: ${formatCount(findings.length, 'warning')} about its code. ${findings[0].Text}`,
+  )}
   <a
     href={href(['resources', findings[0].Resource ?? '', 'findings'])}
     title={text}

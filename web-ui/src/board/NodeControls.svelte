@@ -32,9 +32,9 @@
       object={name}
     />
   {:else}
-    {@const isStopped = labNode.Process === 'stopped'}
-    {@const start = labNode.NeedsRebuild ? rebuildNode(name) : startNode(name)}
-    {@const power = isStopped ? start : killNode(name)}
+    {const isStopped = $derived(labNode.Process === 'stopped')}
+    {const start = $derived(labNode.NeedsRebuild ? rebuildNode(name) : startNode(name))}
+    {const power = $derived(isStopped ? start : killNode(name))}
     {#if labNode.Process === 'frozen'}
       <ActionButton action={thawNode(name)} object={name} testid="thaw-{name}" />
     {:else if isDisconnected(name) && !isStopped}

@@ -58,7 +58,7 @@
         style:left="{50 * (segment.left + segment.right)}%"
       ></i>{/if}{/each}
   {#each labels as label (label.text)}
-    {@const isBefore = label.left > 50}
+    {const isBefore = $derived(label.left > 50)}
     <span
       class="at"
       style:top="calc({label.top}% - {label.top === 100 ? 0.75 : 0}rem)"

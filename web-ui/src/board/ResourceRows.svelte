@@ -31,9 +31,11 @@
 </script>
 
 {#each cluster.resourcesOf(role) as { Name: name, ResourceType: type, State, Failures } (name)}
-  {@const lane = lanes.value?.find((lane) => lane.Name === name)}
-  {@const laneState = timeline.isUnknown ? 'Unknown' : spanAt(lane?.Spans, timeline.at)?.State}
-  {@const style = ROLE_STYLES[laneState ?? 'Unknown']}
+  {const lane = $derived(lanes.value?.find((lane) => lane.Name === name))}
+  {const laneState = $derived(
+    timeline.isUnknown ? 'Unknown' : spanAt(lane?.Spans, timeline.at)?.State,
+  )}
+  {const style = $derived(ROLE_STYLES[laneState ?? 'Unknown'])}
   <div
     class="board-row selected resource-row"
     role="group"
@@ -44,7 +46,7 @@
   >
     <div class="name" title={name}><ObjectName view={timeline} kind="Resource" {name} /></div>
     <div class="facts">
-      <span class="status-label" class:bad={style.isBad}>
+      <span class={['status-label', { bad: style.isBad }]}>
         {#if lanes.value !== null || lanes.problem !== null}<Icon
             name={style.icon}
             size={12}

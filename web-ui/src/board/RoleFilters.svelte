@@ -25,8 +25,7 @@
   {#each FILTERS as { key, text, look } (key)}
     <button
       type="button"
-      class="chip"
-      class:on={filter === key}
+      class={['chip', { on: filter === key }]}
       aria-pressed={filter === key}
       onclick={() => onFilter(key)}
     >

@@ -165,7 +165,7 @@
         <WhatIfQuestions />
       {/if}
       {#if mainAction !== null}
-        {@const { action, text, icon } = mainAction}
+        {const { action, text, icon } = $derived(mainAction)}
         <ActionButton
           {action}
           {text}

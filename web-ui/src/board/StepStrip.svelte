@@ -61,8 +61,7 @@
   <div class={position}>
     {#each row ?? [] as step (step.number)}
       <p
-        class={step.labelSide}
-        class:future={step.At > timeline.at}
+        class={[step.labelSide, { future: step.At > timeline.at }]}
         style:left="{step.centre}px"
         data-testid="strip-step"
       >

@@ -134,10 +134,10 @@
   <section class="lesson-text" aria-label="Lesson">
     <nav class="lesson-links" aria-label="Lessons">
       {#each LESSONS as other, i (other)}
-        {@const isSolved = progress.of(other).isSolved}
+        {const isSolved = $derived(progress.of(other).isSolved)}
         <a
           href={href(['learn', i + 1])}
-          class:solved={isSolved}
+          class={{ solved: isSolved }}
           aria-current={other === lesson ? 'page' : undefined}
           title="{i + 1}. {other.title}"
           aria-label="Lesson {i + 1}: {other.title}{isSolved ? ', solved' : ''}"

@@ -65,13 +65,11 @@
   {:else}
     <ul class="answers">
       {#each lesson.answers as answer, i (answer)}
-        {@const hasReply = i === given || answer.isCorrect || opened.has(i)}
+        {const hasReply = $derived(i === given || answer.isCorrect || opened.has(i))}
         <li
           bind:this={results[i]}
           tabindex="-1"
-          class="answer"
-          class:given={i === given}
-          class:correct={answer.isCorrect}
+          class={['answer', { given: i === given, correct: answer.isCorrect }]}
           data-testid="result-{i}"
         >
           <Icon name={answer.isCorrect ? 'check' : 'cross'} />

@@ -24,8 +24,8 @@
 </script>
 
 {#snippet label({ kind, name }: Part, text: string)}
-  {@const target = kind === 'node' ? name : kind}
-  {@const items = itemsFor(target)}
+  {const target = $derived(kind === 'node' ? name : kind)}
+  {const items = $derived(itemsFor(target))}
   {#if items.length > 0}
     <span class="target">
       <ActionMenu plain label={text} object="actions" testid="target-{target}" {items} />

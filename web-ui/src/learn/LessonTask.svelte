@@ -97,7 +97,7 @@
     {:else}
       <ol class="attempt" aria-label="Your steps" data-testid="attempt">
         {#each actions as action, i (i)}
-          {@const failure = firstFailure(script.actionLines[i] ?? [], steps)}
+          {const failure = $derived(firstFailure(script.actionLines[i] ?? [], steps))}
           <li>
             <span class="faint">{i + 1}.</span>
             {action.label}{#if failure !== null}<span class="soft">
@@ -140,8 +140,7 @@
       {#if task.finish !== null}
         <button
           type="button"
-          class="btn large"
-          class:main={!current.isFinished}
+          class={['btn large', { main: !current.isFinished }]}
           aria-disabled={current.isFinished}
           data-testid="task-finish"
           onclick={() => !current.isFinished && onfinish()}

@@ -57,7 +57,7 @@
     <IncidentSteps view={timeline} />
     <IncidentList view={timeline} />
   {:else}
-    {@const lines = tab === 'Log' ? log : sim.text.trimEnd().split('\n')}
+    {const lines = $derived(tab === 'Log' ? log : sim.text.trimEnd().split('\n'))}
     <ol class="panel listing" data-testid={tab === 'Log' ? 'sim-log' : 'sim-script'}>
       {#each lines as line, i (i)}<li>{line}</li>{:else}<li>Nothing has been logged yet.</li>{/each}
     </ol>

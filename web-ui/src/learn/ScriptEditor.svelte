@@ -125,7 +125,7 @@
     2s or 3min.
   </p>
   {#each sections as section (section)}
-    {@const entries = reference.filter((other) => other.section === section)}
+    {const entries = $derived(reference.filter((other) => other.section === section))}
     <details>
       <summary><b>{section}</b> <code>{entries.map(({ word }) => word).join(' ')}</code></summary>
       {#each entries as item (item.word)}<div class="help">{@render entry(item)}</div>{/each}

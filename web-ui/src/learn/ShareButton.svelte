@@ -29,7 +29,7 @@
 <dialog bind:this={dialog} class="popup" aria-labelledby="share-title" data-testid="share-dialog">
   <h2 id="share-title">Share this simulation</h2>
   {#each links as link (link.fragment)}
-    {@const url = fullUrl(link)}
+    {const url = $derived(fullUrl(link))}
     <section>
       <h3>{link.title}</h3>
       <div class="link-row">

@@ -10,7 +10,8 @@
   let { lab }: { lab: Lab } = $props();
 
   let name = $state('');
-  let subnets = $state<number[]>([]);
+  const isInSubnet = $state<Record<number, boolean>>({});
+  const subnets = $derived((lab.Subnets ?? []).filter((subnet) => isInSubnet[subnet]));
   let isJoining = $state(false);
   let problem = $state<string | null>(null);
   const id = $props.id();
@@ -66,8 +67,7 @@
   <label>
     New node name
     <input
-      class="input"
-      class:invalid={problem !== null}
+      class={['input', { invalid: problem !== null }]}
       aria-describedby={id}
       placeholder="automatic"
       bind:value={name}
@@ -76,7 +76,7 @@
   </label>
   {#each lab.Subnets ?? [] as subnet (subnet)}
     <label>
-      <input type="checkbox" value={subnet} bind:group={subnets} /> in subnet 127.{subnet}.0.0
+      <input type="checkbox" bind:checked={isInSubnet[subnet]} /> in subnet 127.{subnet}.0.0
     </label>
   {/each}
   <button class="btn" disabled={!cluster.canAct} aria-busy={isJoining} data-testid="add-node">

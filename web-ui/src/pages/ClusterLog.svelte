@@ -93,7 +93,7 @@
   {/each}
   <ol data-testid="log-lines">
     {#each lines.slice(0, limit) as line, i (i)}
-      <li class:error-text={line.level === 'ERR'} data-node={line.node}>
+      <li class={{ 'error-text': line.level === 'ERR' }} data-node={line.node}>
         <time>{formatTime(line.at, 3)}</time><NodeName name={line.node} /><b>{line.level}</b><span>
           {line.text}
         </span>

@@ -122,8 +122,7 @@
     <label>
       New {isSets ? 'set' : 'rule'} name
       <input
-        class="input"
-        class:invalid={problem !== null}
+        class={['input', { invalid: problem !== null }]}
         aria-describedby={id}
         required
         bind:value={name}

@@ -12,9 +12,9 @@
 
 <ul class="findings">
   {#each findings as finding, i (i)}
-    {@const ofCall = finding.Call && ` of ${finding.Call}`}
-    {@const inEntryPoint = finding.EntryPoint ? ` in ${finding.EntryPoint}` : ''}
-    {@const lastTime = formatTime(Date.parse(finding.Last))}
+    {const ofCall = $derived(finding.Call && ` of ${finding.Call}`)}
+    {const inEntryPoint = $derived(finding.EntryPoint ? ` in ${finding.EntryPoint}` : '')}
+    {const lastTime = $derived(formatTime(Date.parse(finding.Last)))}
     <li>
       <Icon name="warning" />
       <div>

@@ -18,7 +18,7 @@
 </script>
 
 <section data-testid="library-report" data-good={summary.isGood}>
-  <p class="verdict" class:bad={!summary.isGood}>
+  <p class={['verdict', { bad: !summary.isGood }]}>
     <Icon name={summary.isGood ? 'check' : 'cross'} /><b>{summary.text}</b>
     <span class="mono">{report.file}</span>
   </p>
@@ -32,7 +32,7 @@
     <table aria-label="Test cases">
       <tbody>
         {#each cases as testCase, i (i)}
-          <tr class:bad={testCase.verdict === 'failed'}>
+          <tr class={{ bad: testCase.verdict === 'failed' }}>
             <td>{testCase.verdict}</td><th scope="row">{testCase.name}</th><td>
               {testCase.text}{#if testCase.verdict === 'failed'}<small>
                   Rule: {testCase.rule}

@@ -47,8 +47,8 @@
     ? 'This page shows the cluster.log entries written by the nodes and their resources.'
     : 'This page lists cluster events and explains the decisions that the cluster made.'}
   {#if span !== null}
-    {@const start = span.from === 0 ? 'the beginning' : formatTime(span.from)}
-    {@const end = span.to === Infinity ? 'now' : formatTime(span.to)}
+    {const start = $derived(span.from === 0 ? 'the beginning' : formatTime(span.from))}
+    {const end = $derived(span.to === Infinity ? 'now' : formatTime(span.to))}
     Time range: {start} to {end}.
   {:else if range.incident !== null && cluster.history !== null}
     <b>Incident {range.incident} does not exist or has expired, so the whole log is shown.</b>

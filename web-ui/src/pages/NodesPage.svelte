@@ -61,9 +61,11 @@
       </thead>
       <tbody>
         {#each cluster.nodes as node (node.Name)}
-          {@const voter = cluster.quorum?.Voters.find(({ Node }) => Node === node.Name)}
-          {@const incident = timeline.history.Incidents.findLast(
-            ({ From, Nodes }) => From <= timeline.at && Nodes.includes(node.Name),
+          {const voter = $derived(cluster.quorum?.Voters.find(({ Node }) => Node === node.Name))}
+          {const incident = $derived(
+            timeline.history.Incidents.findLast(
+              ({ From, Nodes }) => From <= timeline.at && Nodes.includes(node.Name),
+            ),
           )}
           <tr data-testid="node-row-{node.Name}">
             <th scope="row"><NodeName name={node.Name} /></th>

@@ -164,7 +164,7 @@
           <thead><tr><th>Name</th><th class="optional">Type</th><th>Data</th></tr></thead>
           <tbody>
             {#each key.value.Values as value (value.Name)}
-              {@const text = formatValue(value.Value) || '–'}
+              {const text = $derived(formatValue(value.Value) || '–')}
               <tr>
                 <th scope="row">{value.Name || '(Default)'}</th>
                 <td class="optional faint">{value.Type}</td>

@@ -19,8 +19,8 @@
 
 <ul>
   {#each children as { name, label } (name)}
-    {@const isOpen = selected[path.length]?.toLowerCase() === name.toLowerCase()}
-    {@const isSelected = isOpen && selected.length === path.length + 1}
+    {const isOpen = $derived(selected[path.length]?.toLowerCase() === name.toLowerCase())}
+    {const isSelected = $derived(isOpen && selected.length === path.length + 1)}
     <li>
       <a
         href={keyHref([...path, name])}

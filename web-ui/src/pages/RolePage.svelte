@@ -33,7 +33,7 @@
 {#if group === undefined}
   <NotFound kind="role" {name} objectKind="Group" known={cluster.groups.map(({ Name }) => Name)} />
 {:else}
-  {@const status = roleStatus(group)}
+  {const status = $derived(roleStatus(group))}
   <PageHeader {...describeStatus(name, status)}>
     The owner node is <NodeName name={status.node} />.
     {#if group.Priority !== undefined}Its priority is <b>{formatPriority(group.Priority)}</b>.{/if}

@@ -106,10 +106,10 @@
       </thead>
       <tbody>
         {#each groups.slice(0, limit) as group (group.Name)}
-          {@const name = group.Name}
-          {@const isOpen = opened.includes(name)}
-          {@const status = roleStatus(group)}
-          {@const outage = lastOutage(group)}
+          {const name = $derived(group.Name)}
+          {const isOpen = $derived(opened.includes(name))}
+          {const status = $derived(roleStatus(group))}
+          {const outage = $derived(lastOutage(group))}
           <tr data-testid="role-row-{name}">
             <th scope="row">
               <button

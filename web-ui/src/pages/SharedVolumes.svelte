@@ -23,7 +23,7 @@
       </thead>
       <tbody>
         {#each volumes as { disk, volume } (disk)}
-          {@const note = volume.MaintenanceMode ? ' (maintenance mode)' : ''}
+          {const note = $derived(volume.MaintenanceMode ? ' (maintenance mode)' : '')}
           <tr data-testid="volume-{volume.Name}">
             <th scope="row" class="wrap"><NameLink kind="Group" name={volume.Name} /></th>
             <td class="wrap">
@@ -32,7 +32,9 @@
             <td><NameLink kind="Node" name={volume.Coordinator} /></td>
             <td>
               {#each volume.Nodes as { Node, State } (Node)}
-                <div class:error-text={State === 'Unavailable'}>{Node}: {humanize(State)}</div>
+                <div class={{ 'error-text': State === 'Unavailable' }}>
+                  {Node}: {humanize(State)}
+                </div>
               {/each}
             </td>
             <td class="wrap">

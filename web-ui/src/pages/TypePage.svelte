@@ -43,9 +43,9 @@
     known={types.value.map(({ Name }) => Name)}
   />
 {:else}
-  {@const kind = type.Implementation}
-  {@const findings = sim.isActive ? [] : libraryFindings.ofType(type)}
-  {@const hasLibrary = kind === 'Library' && !sim.isActive}
+  {const kind = $derived(type.Implementation)}
+  {const findings = $derived(sim.isActive ? [] : libraryFindings.ofType(type))}
+  {const hasLibrary = $derived(kind === 'Library' && !sim.isActive)}
   <PageHeader title={kind === 'StandIn' ? `${name} is a stand-in` : name} icon="lines">
     {#if kind === 'StandIn'}
       Resources of this type can come online, fail and move, but they do not run a workload.

@@ -37,7 +37,9 @@
 </PageHeader>
 <div class="page-body">
   {#each KINDS as [kind, heading, explanation] (kind)}
-    {@const typesOfKind = (types.value ?? []).filter((type) => type.Implementation === kind)}
+    {const typesOfKind = $derived(
+      (types.value ?? []).filter((type) => type.Implementation === kind),
+    )}
     <section class="panel" data-testid="types-{kind}">
       <header>
         <h2>{heading}</h2>
@@ -46,7 +48,7 @@
       <table class="table" aria-label={heading}>
         <tbody>
           {#each typesOfKind as type (type.Name)}
-            {@const findings = sim.isActive ? 0 : libraryFindings.ofType(type).length}
+            {const findings = $derived(sim.isActive ? 0 : libraryFindings.ofType(type).length)}
             <tr>
               <th scope="row">
                 <NameLink kind="ResourceType" name={type.Name} />

@@ -120,7 +120,7 @@
           {#each candidates as candidate, index (index)}
             {#if showsAll || index < SHOWN_CANDIDATES || candidate.IsCurrent}
               <tr
-                class:selected={index === 0}
+                class={{ selected: index === 0 }}
                 data-testid="candidate"
                 data-current={candidate.IsCurrent}
               >
@@ -130,10 +130,10 @@
                   {#if candidate.IsCurrent}<small>current</small>{/if}
                 </td>
                 {#each columns as [key] (key)}
-                  {@const { Survived, Cases } = candidate[key]}
+                  {const { Survived, Cases } = $derived(candidate[key])}
                   <td class="right">{Cases === 0 ? '' : `${Survived} of ${Cases}`}</td>
                 {/each}
-                <td class="wrap" class:error-text={candidate.Fatal.length > 0}>
+                <td class={['wrap', { 'error-text': candidate.Fatal.length > 0 }]}>
                   {candidate.Fatal.join(', ') || 'none'}
                 </td>
               </tr>

@@ -77,7 +77,7 @@
 {#if quorum === null}
   <PageHeader tone="unknown" title="Waiting for the cluster">No node has responded yet.</PageHeader>
 {:else}
-  {@const { Present, Votes, Witness: witness } = quorum}
+  {const { Present, Votes, Witness: witness } = $derived(quorum)}
   <div
     data-testid="quorum-board"
     data-model={quorum.QuorumType}
@@ -125,7 +125,7 @@
                 {#each quorum.Voters as voter (voter.Node)}
                   <tr data-testid="voter-{voter.Node}">
                     <th scope="row"><NodeName name={voter.Node} /></th>
-                    <td class:warning-text={isKnown && voter.Vote > 0 && !voter.Up}>
+                    <td class={{ 'warning-text': isKnown && voter.Vote > 0 && !voter.Up }}>
                       {voteText(voter.Vote > 0, voter.Up)}
                     </td>
                     <td class="wrap">
@@ -140,7 +140,9 @@
                       {#if !/witness/i.test(witness.Resource)}<small>witness</small>{/if}
                     </th>
                     <td
-                      class:warning-text={isKnown && witness.DynamicWeight > 0 && !witness.Healthy}
+                      class={{
+                        'warning-text': isKnown && witness.DynamicWeight > 0 && !witness.Healthy,
+                      }}
                     >
                       {voteText(witness.DynamicWeight > 0, witness.Healthy)}
                     </td>

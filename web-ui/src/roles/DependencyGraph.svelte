@@ -116,29 +116,36 @@
   >
     <svg viewBox="0 0 {graph.width} {graph.height}" aria-hidden="true">
       {#each graph.lines as { path, tip, isAlternative, provider, dependent }, i (i)}
-        <g class:selected={selected !== null && (provider === selected || dependent === selected)}>
-          <path class="line" class:alternative={isAlternative} d={path} />
+        <g
+          class={{
+            selected: selected !== null && (provider === selected || dependent === selected),
+          }}
+        >
+          <path class={['line', { alternative: isAlternative }]} d={path} />
           {#if tip !== null}<path class="arrow" d="M{tip.x},{tip.y}l-7,-4v8z" />{/if}
         </g>
       {/each}
       {#if drag !== null}
-        {@const from = graph.boxes.get(drag.provider) ?? drag.to}
+        {const from = $derived(graph.boxes.get(drag.provider) ?? drag.to)}
         <path
-          class="line dragged"
-          class:refused={dragProblem !== ''}
+          class={['line dragged', { refused: dragProblem !== '' }]}
           d={curveThrough([{ x: from.x + box.width / 2, y: from.y }, drag.to])}
         />
       {/if}
     </svg>
     {#each resources as { Id: id, Name: name, ResourceType: type } (id)}
-      {@const { x, y } = graph.boxes.get(id) ?? { x: 0, y: 0 }}
-      {@const state = stateOf(id)}
-      {@const problems = problemCount?.(id) ?? 0}
+      {const { x, y } = $derived(graph.boxes.get(id) ?? { x: 0, y: 0 })}
+      {const state = $derived(stateOf(id))}
+      {const problems = $derived(problemCount?.(id) ?? 0)}
       <button
         type="button"
-        class="resource"
-        class:unavailable={obstacleOf(id) === 'cycle' || obstacleOf(id) === 'exists'}
-        class:target={drag?.over?.dependent === id && obstacleOf(id) === null}
+        class={[
+          'resource',
+          {
+            unavailable: obstacleOf(id) === 'cycle' || obstacleOf(id) === 'exists',
+            target: drag?.over?.dependent === id && obstacleOf(id) === null,
+          },
+        ]}
         aria-pressed={id === selected}
         title="{name} ({type}){state === undefined ? '' : `: ${humanize(state)}`}"
         data-testid="graph-{name}"
@@ -154,7 +161,7 @@
               {problems}
             </span>{/if}
         </b>
-        <small class:error-text={state === 'Failed'}>
+        <small class={{ 'error-text': state === 'Failed' }}>
           {#if state !== undefined}<Icon name={TONE_ICONS[stateTone(state)]} size={12} />{/if}
           <span>{state === undefined || state === 'Online' ? type : humanize(state)}</span>
         </small>
@@ -175,7 +182,7 @@
       {/if}
     {/each}
     {#each graph.gates as gate, i (i)}
-      {@const name = find(gate.dependent)?.Name}
+      {const name = $derived(find(gate.dependent)?.Name)}
       {#if onchange === undefined}
         <span class="gate" style:left={rem(gate.x)} style:top={rem(gate.y)}>{gate.word}</span>
       {:else}

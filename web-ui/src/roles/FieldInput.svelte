@@ -74,9 +74,7 @@
 </script>
 
 <span
-  class="input"
-  class:invalid={isInvalid}
-  class:default={choices.length > 0 && !value}
+  class={['input', { invalid: isInvalid, default: choices.length > 0 && !value }]}
   data-property={field.Name}
 >
   {#if choices.length > 0}

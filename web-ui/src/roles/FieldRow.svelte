@@ -38,8 +38,7 @@
     isInvalid={problems.length > 0}
   />
   <div
-    class="notes"
-    class:long={problems.some((problem) => problem.Message.length > LONG_MESSAGE)}
+    class={['notes', { long: problems.some((problem) => problem.Message.length > LONG_MESSAGE) }]}
     id="{id}-notes"
   >
     {#each problems as { Message: message, Suggestion: suggestion }, i (i)}

@@ -53,8 +53,7 @@
 
 {#snippet place(listed: string[], choice: OwnerChoice, separator: string, emptyText: string)}
   <span
-    class="place"
-    class:accepting={dragged !== null}
+    class={['place', { accepting: dragged !== null }]}
     role="group"
     data-testid="owners-{choice}"
     {...dropTarget(choice)}

@@ -52,7 +52,7 @@
     {:else}
       <ol class="listing" data-testid="plan-lines">
         {#each lines as { text, resource }, i (i)}
-          <li class:selected={resource != null && resource === selected}>{text || ' '}</li>
+          <li class={{ selected: resource != null && resource === selected }}>{text || ' '}</li>
         {/each}
       </ol>
       {#if plan.Problems.length > 0}

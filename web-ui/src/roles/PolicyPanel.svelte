@@ -78,7 +78,7 @@
 </script>
 
 {#snippet input(name: string)}
-  {@const field = fieldOf(name)}
+  {const field = $derived(fieldOf(name))}
   {#if field !== undefined}<FieldInput
       {field}
       value={valueOf(name)}

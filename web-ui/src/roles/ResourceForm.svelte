@@ -71,8 +71,7 @@
     <label for={id}>Resource name</label>
     <input
       {id}
-      class="input"
-      class:invalid={problems('Name').length > 0}
+      class={['input', { invalid: problems('Name').length > 0 }]}
       aria-invalid={problems('Name').length > 0}
       autocomplete="off"
       value={resource.Name}

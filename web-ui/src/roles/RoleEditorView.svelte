@@ -159,15 +159,14 @@
 {:else if isTrial}
   <TrialView {editor} {role} {verb} onleave={leaveTrial} />
 {:else}
-  {@const count = editor.problems.length}
+  {const count = $derived(editor.problems.length)}
   <div class="head short">
     <div class="state grey">
       <span class="sign"><Icon name="edit" size={20} /></span>
       <h1 data-testid="page-title">
         {name === null ? 'Configure Role' : 'Role'}
         <input
-          class="input"
-          class:invalid={editor.problemsAt(null, 'Name').length > 0}
+          class={['input', { invalid: editor.problemsAt(null, 'Name').length > 0 }]}
           aria-invalid={editor.problemsAt(null, 'Name').length > 0}
           aria-label="Role name"
           autocomplete="off"
@@ -212,7 +211,7 @@
           <b>{editor.interruption.done} of {editor.interruption.total} commands completed.</b> Apply the
           draft again to make the remaining changes.
         {:else if editor.isEdited}
-          {@const nextStep = editor.base === null ? 'create the role' : 'apply the draft'}
+          {const nextStep = $derived(editor.base === null ? 'create the role' : 'apply the draft')}
           Nothing changes in the {sim.isActive ? 'simulation' : 'cluster'} until you {nextStep}.
         {:else}
           Your changes are kept as a draft until you apply them.

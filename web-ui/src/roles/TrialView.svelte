@@ -188,7 +188,7 @@
 <PageHeader tone="simulated" icon="question" {title}>
   {#if problem !== null}{problem}
   {:else if nodeLoss !== null}
-    {@const outcome = effectOnRole(nodeLoss)?.Text ?? `${nodeLoss.Summary}.`}
+    {const outcome = $derived(effectOnRole(nodeLoss)?.Text ?? `${nodeLoss.Summary}.`)}
     If {trial?.Faults[0]?.Title}: {outcome}
   {/if}
   {#if result !== null && result.warnings.length > 0}
@@ -224,10 +224,10 @@
       </header>
       <ol class="rows">
         {#each trial.Resources as resource (resource.Name)}
-          {@const { CalledMs: called, OnlineMs: online } = resource}
+          {const { CalledMs: called, OnlineMs: online } = $derived(resource)}
           <li>
             <span><b>{resource.Name}</b> <small>{resource.ResourceType}</small></span>
-            <span class="note" class:error-text={online === null}>
+            <span class={['note', { 'error-text': online === null }]}>
               {resource.Text}{#if resource.Name === slowestName};
                 <b> the slowest </b>{/if}
             </span>
@@ -259,13 +259,13 @@
         </header>
         <ol class="rows">
           {#each trial.Faults as fault, i (fault.Title)}
-            {@const answer = faultForecasts[i]}
+            {const answer = $derived(faultForecasts[i])}
             <li>
               <b>{fault.Title}</b>
               {#if typeof answer === 'object'}
-                {@const impact = effectOnRole(answer)}
-                {@const verdict = impact?.Text ?? `${role.Name} stays online.`}
-                <span class="note verdict" class:error-text={staysDown(answer)}>
+                {const impact = $derived(effectOnRole(answer))}
+                {const verdict = $derived(impact?.Text ?? `${role.Name} stays online.`)}
+                <span class={['note verdict', { 'error-text': staysDown(answer) }]}>
                   <Icon name={staysDown(answer) ? 'cross' : 'check'} />{verdict}
                   {#if answer.Quorum === 'Lost'}Quorum is lost.{/if}
                 </span>

@@ -99,7 +99,7 @@
 {/snippet}
 
 {#snippet nodeButtons(name: string)}
-  {@const node = cluster.node(name)}
+  {const node = $derived(cluster.node(name))}
   {#if node !== undefined}<NodeControls {node} />{/if}
 {/snippet}
 

@@ -29,7 +29,7 @@
   </div>
   <div class="counts">
     {#each client.counts as { label, count, isBad } (label)}
-      <p class:bad={isBad}>
+      <p class={{ bad: isBad }}>
         <b data-testid="client-{label}">{count.toLocaleString('en')}</b>
         {label}
       </p>

@@ -59,8 +59,7 @@
 </script>
 
 <div
-  class="machine"
-  class:plan={isPlan}
+  class={['machine', { plan: isPlan }]}
   style={machine.colour}
   role="group"
   aria-label="Node {name}"
@@ -69,7 +68,7 @@
   data-has-witness={holdsWitness}
   {...controls.nodeAttributes?.(name)}
 >
-  <div class="case {machine.look}" class:outage={hasOutage} data-box="node {name}">
+  <div class={['case', machine.look, { outage: hasOutage }]} data-box="node {name}">
     <div class="plate">
       {#if machine.countdown === undefined}
         <span class="lamp"><Icon name={machine.icon} size={19} /></span>
@@ -80,16 +79,16 @@
       {#if announced !== undefined}
         <small class="announced">{announced}</small>
       {:else if !isPlan}
-        <small class:impaired={machine.status !== 'Up' || machine.notes.length > 0}>
+        <small class={{ impaired: machine.status !== 'Up' || machine.notes.length > 0 }}>
           {[machine.label, ...machine.notes].join(', ')}
         </small>
       {/if}
       <span class="buttons">{@render controls.nodeButtons?.(name)}</span>
     </div>
     {#if !isPlan}
-      <div class="bay" class:full={machine.tiles.length > 2} data-box="bay {name}">
+      <div class={['bay', { full: machine.tiles.length > 2 }]} data-box="bay {name}">
         {#each tiles as tile (tile.name)}
-          {@const isFormer = tile.look === 'former'}
+          {const isFormer = $derived(tile.look === 'former')}
           <div
             class="tile {tile.look}"
             role="none"
@@ -118,7 +117,7 @@
           <small class="empty">No roles</small>
         {/each}
         {#if others.length > 0}
-          <p class="others" class:error-text={othersDown > 0}>
+          <p class={['others', { 'error-text': othersDown > 0 }]}>
             {others.length} more{othersDown > 0 ? `, ${othersDown} unavailable` : ''}
           </p>
         {/if}
@@ -139,7 +138,7 @@
   <div class="devices">
     <div>
       {#each disks as disk (disk)}
-        {@const canUse = machine.look === 'up' || machine.status === 'Up'}
+        {const canUse = $derived(machine.look === 'up' || machine.status === 'Up')}
         <StorageDevice box="disk {disk}" holder={canUse ? name : undefined}>{disk}</StorageDevice>
       {/each}
     </div>

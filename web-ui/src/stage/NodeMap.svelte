@@ -24,9 +24,9 @@
   }
 </script>
 
-<div class="map" class:dense={isDense} style:--longest-name="{nameRem}rem" data-testid="map">
+<div class={['map', { dense: isDense }]} style:--longest-name="{nameRem}rem" data-testid="map">
   {#each machines as { name, look, label, status, tiles, countdown } (name)}
-    {@const roles = tiles.filter((tile) => tile.look !== 'former')}
+    {const roles = $derived(tiles.filter((tile) => tile.look !== 'former'))}
     <div class={look} data-testid="node-{name}" data-status={status}>
       <button
         type="button"

@@ -106,12 +106,13 @@
 
 {#snippet witnessDevice()}
   {#if witness !== undefined}
-    {@const announced = controls.announced?.witness}
-    {@const owner =
+    {const announced = $derived(controls.announced?.witness)}
+    {const owner = $derived(
       (isMap || (witnessPlace === 'between' && !hasLongNodeNames)) && holder !== undefined
         ? `held by ${holder.name}`
-        : ''}
-    {@const note = [witness.note, owner].filter(Boolean).join(', ')}
+        : '',
+    )}
+    {const note = $derived([witness.note, owner].filter(Boolean).join(', '))}
     <StorageDevice
       box="witness"
       isDisk={witness.isDisk}
@@ -128,11 +129,16 @@
   bind:this={stage}
   bind:clientWidth={widthPx}
   bind:clientHeight={heightPx}
-  class="stage {layout}"
-  class:divided={sides.length > 1 || sides[0]?.site !== undefined}
-  class:with-client={hasClient}
-  class:crowded={machines.length > 4}
-  class:plan={scene.isPlan}
+  class={[
+    'stage',
+    layout,
+    {
+      divided: sides.length > 1 || sides[0]?.site !== undefined,
+      'with-client': hasClient,
+      crowded: machines.length > 4,
+      plan: scene.isPlan,
+    },
+  ]}
   style:--node-name-size={hasLongNodeNames ? '0.9375rem' : '1.25rem'}
   style:--role-name-size={hasLongRoleNames ? '0.875rem' : '1rem'}
   aria-label="The cluster"
@@ -164,7 +170,7 @@
           </p>
         {/if}
         {#if isMap}
-          {@const isDense = machines.length > MAX_SPARSE_MAP_NODES}
+          {const isDense = $derived(machines.length > MAX_SPARSE_MAP_NODES)}
           <NodeMap machines={side.machines} {now} {controls} {isDense} />
         {:else}
           <div class="machines">
@@ -186,14 +192,14 @@
         {/if}
       </div>
       {#if side.link !== undefined}
-        {@const note = controls.announced?.link ?? (side.link.isCut ? '' : side.link.note)}
-        <div class="junction" class:wide={witnessPlace === 'between'}>
+        {const note = $derived(controls.announced?.link ?? (side.link.isCut ? '' : side.link.note))}
+        <div class={['junction', { wide: witnessPlace === 'between' }]}>
           {#if layout === 'between'}{@render votes()}{/if}
           {#if witnessPlace === 'between'}
             <div class="witness" style={holder?.colour}>{@render witnessDevice()}</div>
           {/if}
-          <div class="connection" class:impaired={side.link.isCut || side.link.isLossy}>
-            <small class:announced={controls.announced?.link}>{note}</small>
+          <div class={['connection', { impaired: side.link.isCut || side.link.isLossy }]}>
+            <small class={{ announced: controls.announced?.link }}>{note}</small>
             <b>
               <Icon name={side.link.isCut ? 'cross' : 'plug'} size={13} />
               <PartLabel

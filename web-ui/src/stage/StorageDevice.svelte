@@ -16,10 +16,7 @@
 </script>
 
 <div
-  class="device"
-  class:disk={isDisk}
-  class:unused={holder === undefined}
-  class:impaired={isImpaired}
+  class={['device', { disk: isDisk, unused: holder === undefined, impaired: isImpaired }]}
   data-box={box}
   data-slides={holder}
 >

@@ -24,8 +24,7 @@
 </script>
 
 <div
-  class="meter"
-  class:lost={ballot?.isLost}
+  class={['meter', { lost: ballot?.isLost }]}
   data-box="votes"
   data-testid="vote-meter"
   data-present={ballot?.present}
@@ -44,7 +43,7 @@
   {#if ballot !== undefined}
     <ul aria-label="Votes">
       {#each ballot.blocks as block (block.voters[0])}
-        {@const meaning = MEANINGS[block.state]}
+        {const meaning = $derived(MEANINGS[block.state])}
         <li
           style:flex-grow={block.voters.length}
           title="{formatList(block.voters, 'nodes')}: {meaning}"
@@ -53,7 +52,7 @@
         >
           <span class={block.state}>{block.label}<span class="sr-only">, {meaning}</span></span>
           {#if majority?.block === block}
-            <i class:last={block === ballot.blocks.at(-1)} style:left="{100 * majority.at}%">
+            <i class={{ last: block === ballot.blocks.at(-1) }} style:left="{100 * majority.at}%">
               <small>{ballot.needed} needed</small>
             </i>
           {/if}

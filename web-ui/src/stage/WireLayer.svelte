@@ -23,8 +23,7 @@
     {#each drawing.wires as { path, look, colour }, i (i)}
       {#if look === 'beat'}<path class="cover" d="{path.split('h')[0]}h2" />{/if}
       <path
-        class={look}
-        class:faint={look === 'beat' && isBetweenBeats}
+        class={[look, { faint: look === 'beat' && isBetweenBeats }]}
         d={path}
         style={colour}
         stroke-dashoffset={look === 'flow' ? dotOffset : undefined}
@@ -38,8 +37,7 @@
 </svg>
 {#each drawing.tags as { x, y, text, colour, place }, i (i)}
   <span
-    class="tag {place}"
-    class:coloured={colour !== undefined}
+    class={['tag', place, { coloured: colour !== undefined }]}
     style="left: {x}rem; top: {y}rem; {colour}"
   >
     {text}

@@ -73,12 +73,12 @@
   <span class="axis-label centred" style:left="{centre}px" data-testid="axis-label">{text}</span>
 {/each}
 {#each marks as mark, i (i)}
-  {@const { centre = 0, labelSide = null } = places[i] ?? {}}
-  {@const attributes = {
+  {const { centre, labelSide } = $derived(places[i] ?? { centre: 0, labelSide: null })}
+  {const attributes = $derived({
     class: `plain axis-mark ${labelSide ?? ''}`,
     style: `left: ${centre}px`,
     'data-testid': 'axis-mark',
-  }}
+  })}
   {#if mark.step > 0}
     <button
       type="button"

@@ -80,14 +80,13 @@
   {#if !view.hasManyNodes}<QuorumRows {view} />{/if}
   <div class="marker-overlay" aria-hidden="true">
     {#each visibleSteps as step, i (i)}<i
-        class="mark"
-        class:dot={step.Phase !== 'Cause'}
+        class={['mark', { dot: step.Phase !== 'Cause' }]}
         data-at={step.At}
         style:left="{x(step.At)}%"
       ></i>{/each}
     {#if view.shownAt < view.axis.to}
       <i class="now" style:left="{x(view.shownAt)}%"></i>
-      <i class="ahead" class:known={view.isPast} style:left="{x(view.shownAt)}%"></i>
+      <i class={['ahead', { known: view.isPast }]} style:left="{x(view.shownAt)}%"></i>
     {/if}
   </div>
 </section>

@@ -9,7 +9,7 @@
 </script>
 
 {#each text as part, i (i)}
-  <span class="text-part" class:strong={part.Strong}>
+  <span class={['text-part', { strong: part.Strong }]}>
     {#if part.Names}
       <ObjectName {view} kind={part.Names} name={part.Text} />
     {:else}

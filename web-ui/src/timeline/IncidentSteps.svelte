@@ -51,8 +51,8 @@
   {#if incident !== undefined}
     <ol>
       {#each incident.Steps as step, i (i)}
-        {@const reasons = [...step.Reasons.map(asSentence), ...step.Why]}
-        <li class:future={step.At > view.at} data-testid="incident-step">
+        {const reasons = $derived([...step.Reasons.map(asSentence), ...step.Why])}
+        <li class={{ future: step.At > view.at }} data-testid="incident-step">
           <span class="step-number">{i + 1}</span>
           <div>
             <time title={view.source.formatTime(step.At)}>

@@ -53,14 +53,12 @@
 </script>
 
 <div
-  class="lane"
-  class:quiet={bars.length <= 1 && gaps.length === 0}
-  class:other={isComparison}
+  class={['lane', { quiet: bars.length <= 1 && gaps.length === 0, other: isComparison }]}
   role="img"
   aria-label="{name}: {description || 'nothing in this period'}"
 >
   {#each bars as bar, i (i)}
-    {@const label = bar.style === 'starting' ? '' : fitting(bar.labels, bar.width)}
+    {const label = $derived(bar.style === 'starting' ? '' : fitting(bar.labels, bar.width))}
     <span
       class="lane-bar {bar.style}"
       style="left: {bar.left}%; width: {bar.width}%; {view.colour(bar.node)}"
@@ -70,7 +68,7 @@
     </span>
   {/each}
   {#if view.knownUntil < view.end}
-    {@const width = x(view.end) - x(view.knownUntil)}
+    {const width = $derived(x(view.end) - x(view.knownUntil))}
     <span
       class="lane-bar unknown"
       style:left="{x(view.knownUntil)}%"
@@ -81,14 +79,18 @@
     </span>
   {/if}
   {#each gaps as gap, i (i)}
-    {@const labels = gapLabels(gap)}
-    {@const label = fitting(labels, gap.width)}
+    {const labels = $derived(gapLabels(gap))}
+    {const label = $derived(fitting(labels, gap.width))}
     <span
-      class="gap"
-      class:past={gap.to !== null}
-      class:open={gap.to === null}
-      class:grey={!gap.isExact}
-      class:wide={fitting([`${label} and a margin`], gap.width) !== ''}
+      class={[
+        'gap',
+        {
+          past: gap.to !== null,
+          open: gap.to === null,
+          grey: !gap.isExact,
+          wide: fitting([`${label} and a margin`], gap.width) !== '',
+        },
+      ]}
       style:left="{gap.left}%"
       style:width="{gap.width}%"
       title={labels[0]}

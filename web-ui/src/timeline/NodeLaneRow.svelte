@@ -16,7 +16,7 @@
   let { view, lane, isSelected = false, afterName }: Props = $props();
 </script>
 
-<div class="board-row node-row" class:selected={isSelected} data-testid="lane-{lane.Name}">
+<div class={['board-row node-row', { selected: isSelected }]} data-testid="lane-{lane.Name}">
   <div class="name"><ObjectName {view} kind="Node" name={lane.Name} />{@render afterName?.()}</div>
   <LaneCell
     {view}

@@ -76,8 +76,7 @@
       {text}
     </span>{/each}
   <span
-    class="axis-label centred handle-text"
-    class:past={view.isPast}
+    class={['axis-label centred handle-text', { past: view.isPast }]}
     style:left="{handle.textCentre}px"
   >
     {handleText}

@@ -229,7 +229,7 @@
     </div>
   </form>
 {/if}
-<output class:error-text={result?.isBad} data-testid="call-result">{result?.text}</output>
+<output class={{ 'error-text': result?.isBad }} data-testid="call-result">{result?.text}</output>
 
 <style>
   form {

@@ -54,15 +54,14 @@
     <p>{versions.placeholder('No node has loaded the library.')}</p>
   {/each}
   {#if isOutdated}<p><b>A different build</b> is on disk.</p>{/if}
-  <p role="status" class:error-text={outcome?.isBad} data-testid="reload-outcome">
+  <p role="status" class={{ 'error-text': outcome?.isBad }} data-testid="reload-outcome">
     <span class="report">{outcome?.text}</span>
     {#if outcome?.isBad}<a href={href(['log', 'cluster'], { text: '[RHS]' })}>See the log</a>{/if}
   </p>
 </div>
 <button
   type="button"
-  class="btn large"
-  class:main={isOutdated}
+  class={['btn large', { main: isOutdated }]}
   title={reloadType(type).hint}
   aria-disabled={isBusy}
   data-testid="reload-library"

@@ -22,8 +22,8 @@
   </header>
   <ul class="findings" data-testid="trace-findings">
     {#each trace.findings as { record, count } (record.Id)}
-      {@const lastTime = formatTime(record.StartUs / 1000)}
-      <li class:failed={isError(record)} data-kind={record.Kind}>
+      {const lastTime = $derived(formatTime(record.StartUs / 1000))}
+      <li class={{ failed: isError(record) }} data-kind={record.Kind}>
         <Icon name="warning" />
         <div>
           <b>{SOURCES[record.Kind]?.name}:</b>

@@ -21,8 +21,8 @@
   >
     <ol class="listing">
       {#each Lines as text, i (i)}
-        {@const isTarget = FirstLine + i === Line}
-        <li class:selected={isTarget} aria-current={isTarget}>
+        {const isTarget = $derived(FirstLine + i === Line)}
+        <li class={{ selected: isTarget }} aria-current={isTarget}>
           <span>{FirstLine + i}</span>{text}
         </li>
       {/each}

@@ -63,7 +63,7 @@
     </thead>
     <tbody>
       {#each rows as { name, needs, start } (name)}
-        <tr class:selected={name === resource.Name}>
+        <tr class={{ selected: name === resource.Name }}>
           <th scope="row"><NameLink kind="Resource" {name} /></th>
           <td class="optional wrap">{formatDependencies(needs)}</td>
           {#if start === undefined}

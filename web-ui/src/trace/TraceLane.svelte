@@ -55,20 +55,20 @@
     ></i>{/if}
   {#each shapes as { record, left, width }, i (record.Id)}
     <i
-      class={shapeClass(record)}
-      class:inner={record.Kind === 'ApiCall'}
-      class:brief={width < MIN_DISTANCE}
-      class:failed={isError(record)}
+      class={[
+        shapeClass(record),
+        { inner: record.Kind === 'ApiCall', brief: width < MIN_DISTANCE, failed: isError(record) },
+      ]}
       style={timeline.colour(record.Node ?? null)}
       style:left={percent(left)}
       style:width={isCall(record) ? percent(width) : undefined}
       title="{record.Name} {record.Detail}"
     ></i>
-    {@const nameWidth = LETTER_WIDTH * (record.Name.length + 0.5)}
-    {@const nameLeft = width > nameWidth ? left : left + width}
-    {@const nameFits = (shapes[i + 1]?.left ?? 1) - nameLeft > nameWidth}
+    {const nameWidth = $derived(LETTER_WIDTH * (record.Name.length + 0.5))}
+    {const nameLeft = $derived(width > nameWidth ? left : left + width)}
+    {const nameFits = $derived((shapes[i + 1]?.left ?? 1) - nameLeft > nameWidth)}
     {#if hasNames && record.Kind === 'EntryPoint' && nameFits}
-      <i class="name" class:error-text={isError(record)} style:left={percent(nameLeft)}>
+      <i class={['name', { 'error-text': isError(record) }]} style:left={percent(nameLeft)}>
         {record.Name}
       </i>
     {/if}

@@ -189,14 +189,13 @@
 {/snippet}
 
 {#snippet line(row: TraceRow, depth: number)}
-  {@const { record, children, calls, key } = row}
-  {@const source = SOURCES[record.Kind]}
-  {@const hasChildren = children.length > 0}
-  {@const isExpanded = hasChildren && isOpen(row)}
-  {@const isSelected = selected === key}
+  {const { record, children, calls, key } = $derived(row)}
+  {const source = $derived(SOURCES[record.Kind])}
+  {const hasChildren = $derived(children.length > 0)}
+  {const isExpanded = $derived(hasChildren && isOpen(row))}
+  {const isSelected = $derived(selected === key)}
   <tr
-    class:child={depth > 0}
-    class:selected={isSelected}
+    class={{ child: depth > 0, selected: isSelected }}
     data-testid="trace-row"
     data-kind={record.Kind}
     data-name={record.Name}
@@ -229,20 +228,23 @@
           onclick={() => router.setQuery({ call: isSelected ? null : key })}
         >
           {#if isCall(record)}
-            <span class:entry-point={record.Kind === 'EntryPoint'}>{record.Name}</span>
+            <span class={{ 'entry-point': record.Kind === 'EntryPoint' }}>{record.Name}</span>
             <small>
               {callDetail(row)}
             </small>
           {:else if record.Kind === 'Status'}
-            SetResourceStatus <small class:error-text={record.Name === 'Failed'}>
+            SetResourceStatus <small class={{ 'error-text': record.Name === 'Failed' }}>
               {reportedState(record)}
               {record.Detail}
             </small>
           {:else if record.Kind === 'Log'}
-            <code><b class:error-text={isError(record)}>{record.Level}</b> {record.Detail}</code>
+            <code>
+              <b class={{ 'error-text': isError(record) }}>{record.Level}</b>
+              {record.Detail}
+            </code>
           {:else}
-            <span class="message" class:whole={isSelected}>
-              <b class:error-text={isError(record)}>{source?.name}:</b>
+            <span class={['message', { whole: isSelected }]}>
+              <b class={{ 'error-text': isError(record) }}>{source?.name}:</b>
               {record.Detail}
             </span>
             {#if record.Location}<code>{record.Location.split(/[\\/]/).at(-1)}</code>{/if}
@@ -251,7 +253,7 @@
       </div>
     </td>
     {#if isCall(record)}
-      <td class="result" title={record.Result} class:error-text={isError(record)}>
+      <td class={['result', { 'error-text': isError(record) }]} title={record.Result}>
         {isInProgress(record) ? 'in progress' : record.Result}
       </td>
       <td class="right soft optional">
@@ -319,7 +321,7 @@
               <span
                 style:left="{100 * segment.left}%"
                 style:width="{100 * (segment.right - segment.left)}%"
-                class:folded={segment.isFold}
+                class={{ folded: segment.isFold }}
               >
                 {segment.isFold
                   ? formatDuration((segment.to - segment.from) / 1000)
@@ -330,8 +332,8 @@
         </td>
       </tr>
       {#each threads as thread, i (thread.node + thread.label)}
-        {@const isFirst = threads[i - 1]?.node !== thread.node}
-        <tr class:child={!isFirst} data-testid="trace-thread">
+        {const isFirst = $derived(threads[i - 1]?.node !== thread.node)}
+        <tr class={{ child: !isFirst }} data-testid="trace-thread">
           <td>
             {#if isFirst}<NodeName name={thread.node} />{/if}
           </td>

@@ -70,10 +70,7 @@
 
 <button
   type="button"
-  class="btn"
-  class:danger
-  class:main
-  class:busy
+  class={['btn', { danger, main, busy }]}
   data-testid={testid}
   title={disabled ?? action.hint}
   aria-label={object === undefined ? undefined : `${text ?? action.label} ${object}`}

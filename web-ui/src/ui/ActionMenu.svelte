@@ -123,10 +123,7 @@
 <button
   bind:this={button}
   type="button"
-  class={plain ? 'plain' : 'btn'}
-  class:bare={label === undefined}
-  class:large
-  class:what-if={whatIf}
+  class={[plain ? 'plain' : 'btn', { bare: label === undefined, large, 'what-if': whatIf }]}
   popovertarget={id}
   aria-haspopup="menu"
   aria-expanded={isOpen}
@@ -144,8 +141,7 @@
 <div
   bind:this={list}
   {id}
-  class="popup"
-  class:empty={!isOpen}
+  class={['popup', { empty: !isOpen }]}
   popover="auto"
   role="menu"
   tabindex="-1"
@@ -155,10 +151,10 @@
 >
   {#if isOpen}
     {#each items as item (item.key)}
-      {@const reason = whyDisabled(item)}
-      {@const action = 'action' in item ? item.action : null}
-      {@const preview = () => (ui.commandPreview = action?.command ?? null)}
-      <div class="entry" class:starts-section={item.startsSection} role="none">
+      {const reason = $derived(whyDisabled(item))}
+      {const action = $derived('action' in item ? item.action : null)}
+      {const preview = $derived(() => (ui.commandPreview = action?.command ?? null))}
+      <div class={['entry', { 'starts-section': item.startsSection }]} role="none">
         <button
           type="button"
           role="menuitem"

@@ -64,7 +64,7 @@
     {#if line === null}
       <span class="hint">Hover over a button to see the equivalent command.</span>
     {:else}
-      <code class="mono" class:preview={ui.commandPreview !== null} data-testid="command">
+      <code class={['mono', { preview: ui.commandPreview !== null }]} data-testid="command">
         {appearance.command(line)}
       </code>
       {#if ui.commandPreview === null && last !== undefined && !sim.isActive}

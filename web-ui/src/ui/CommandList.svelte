@@ -20,7 +20,7 @@
 
 <ul class="command-list">
   {#each actions as { action, icon, text, danger, disabled } (action.command)}
-    {@const words = appearance.command(action.command).split(' ')}
+    {const words = $derived(appearance.command(action.command).split(' '))}
     <li>
       <ActionButton {action} {icon} {text} {danger} {disabled} /><code class="mono">
         {#if disabled !== undefined}

@@ -99,9 +99,11 @@
   {:else}
     <dl>
       {#each names as name (name)}
-        {@const property = properties[name]}
-        {@const hint = [property?.Help, describeProperty(property)].filter(Boolean).join('\n')}
-        <dt class:changed={!isReadOnly(name) && !isDefault(name)} title={hint}>{name}</dt>
+        {const property = $derived(properties[name])}
+        {const hint = $derived(
+          [property?.Help, describeProperty(property)].filter(Boolean).join('\n'),
+        )}
+        <dt class={{ changed: !isReadOnly(name) && !isDefault(name) }} title={hint}>{name}</dt>
         <dd>
           {#if editing === name}
             <form onsubmit={(event) => handleSubmit(event, name)}>
@@ -112,7 +114,7 @@
                   data-testid="edit-{name}"
                   bind:value={draft}
                   onkeydown={handleKeydown}
-                  use:focus
+                  {@attach focus}
                 >
                   {#each property.Choices as choice, index (index)}
                     <option value={formatValue(choice.Value)}>{choice.Name}</option>
@@ -125,7 +127,7 @@
                   aria-label={name}
                   bind:value={draft}
                   onkeydown={handleKeydown}
-                  use:focus></textarea>
+                  {@attach focus}></textarea>
               {:else}
                 <input
                   class="input"
@@ -133,7 +135,7 @@
                   data-testid="edit-{name}"
                   bind:value={draft}
                   onkeydown={handleKeydown}
-                  use:focus
+                  {@attach focus}
                 />
               {/if}
               {#if property?.Help || property?.Unit}<p class="hint" data-testid="help-{name}">

@@ -12,7 +12,7 @@
 
 <span class="addresses" data-testid="addresses-{group.Name}">
   {#each group.Addresses ?? [] as { Address, Reachable, Url }, i (i)}
-    {@const text = Url ?? Reachable}
+    {const text = $derived(Url ?? Reachable)}
     <span class="address" title="IP address {Address}">
       {#if sim.isActive}
         {Address}

@@ -15,7 +15,7 @@
 {#if isLastKnown}
   <span class="state-label faint"><Icon name="question" />Last known: {word.toLowerCase()}</span>
 {:else}
-  <span class="state-label" class:error-text={isBad({ state, style })}>
+  <span class={['state-label', { 'error-text': isBad({ state, style }) }]}>
     <Icon name={style?.icon ?? TONE_ICONS[stateTone(state)]} />{word}
   </span>
 {/if}

@@ -73,7 +73,7 @@
   {/if}
   <WaitingReasons reasons={group.Waiting} />
   {#each resources.filter((resource) => resource.State !== 'Online') as resource (resource.Name)}
-    {@const at = cluster.dueAt(resource.RestartAt ?? resource.RetryAt)}
+    {const at = $derived(cluster.dueAt(resource.RestartAt ?? resource.RetryAt))}
     {#if resource.LastError}<p><b>{resource.Name}:</b> {resource.LastError}</p>{/if}
     {#if at !== null}<Countdown {at} text="{resource.Name} will be restarted" />{/if}
   {/each}

@@ -53,7 +53,7 @@
     </p>
     <ul>
       {#each placement.value.Candidates ?? [] as candidate (candidate.Node)}
-        <li class:chosen={candidate.Node === placement.value.Chosen}>
+        <li class={{ chosen: candidate.Node === placement.value.Chosen }}>
           <strong>{candidate.Node}</strong><span>{candidate.Verdict}</span>
         </li>
       {/each}

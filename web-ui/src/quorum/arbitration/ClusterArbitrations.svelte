@@ -198,7 +198,7 @@
           <table class="table">
             <tbody>
               {#each arbitrations.toReversed() as { Began, Title }, i (i)}
-                <tr class:selected={Began === shownBegan} data-testid="arbitration">
+                <tr class={{ selected: Began === shownBegan }} data-testid="arbitration">
                   <td>
                     <a href={href(['quorum', 'arbitration'], { at: Began })}>
                       {clock(Began)}

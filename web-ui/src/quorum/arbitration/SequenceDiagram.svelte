@@ -167,9 +167,9 @@
       <h2>{title}</h2>
       <div class="step-numbers" aria-hidden="true">
         {#each placeSteps(sequence.Steps, scale, width) as { x, label }, i (i)}
-          {@const isViolation = sequence.Steps[i]?.IsViolation}
-          <span style:left="{x}rem" class:error-text={isViolation}>
-            <i class="step-number" class:error-text={isViolation}>{i + 1}</i>{label}
+          {const isViolation = $derived(sequence.Steps[i]?.IsViolation)}
+          <span style:left="{x}rem" class={{ 'error-text': isViolation }}>
+            <i class={['step-number', { 'error-text': isViolation }]}>{i + 1}</i>{label}
           </span>
         {/each}
       </div>
@@ -186,21 +186,20 @@
           <i class="band overlap" style={place(span)}></i>
         {/each}
         {#each scale.stretched as span (span.From)}
-          {@const spanText = formatSpan(span.To - span.From)}
+          {const spanText = $derived(formatSpan(span.To - span.From))}
           <i class="band stretched" style={place(span)} title="{spanText}, stretched">
             {fitting(span, [`${spanText}, stretched`, spanText])}
           </i>
         {/each}
         {#each lanes as lane (lane.Node)}
-          {@const isAbove = lane.row < deviceRow}
-          {@const missed = missedSpan(lane.Heartbeats)}
+          {const isAbove = $derived(lane.row < deviceRow)}
+          {const missed = $derived(missedSpan(lane.Heartbeats))}
           <div style={colour(lane.Node)} data-testid="sequence-lane-{lane.Node}">
             <i class="lifeline" style:top="{centre(lane.row)}rem"></i>
             {#each lane.Heartbeats as { At, Sender, IsMissed }, i (i)}
-              {@const outcome = IsMissed ? 'missed' : 'received'}
+              {const outcome = $derived(IsMissed ? 'missed' : 'received')}
               <i
-                class="heartbeat"
-                class:missed={IsMissed}
+                class={['heartbeat', { missed: IsMissed }]}
                 data-heartbeat={IsMissed ? 'missed' : 'arrived'}
                 title="{formatOffset(At - origin)} heartbeat from {Sender} {outcome}"
                 style="{colour(Sender)}; left: {scale.x(At)}rem; top: {centre(lane.row)}rem"
@@ -215,13 +214,13 @@
               </span>
             {/if}
             {#each lane.arrows as { call, x, label }, i (i)}
-              {@const location = call.Location ? ` (${call.Location})` : ''}
+              {const location = $derived(call.Location ? ` (${call.Location})` : '')}
               <!-- A write points from the node to the device, and a read points back. -->
               <div
-                class="arrow"
-                class:read={!call.IsWrite}
-                class:up={isAbove !== call.IsWrite}
-                class:routine={call.IsRoutine}
+                class={[
+                  'arrow',
+                  { read: !call.IsWrite, up: isAbove !== call.IsWrite, routine: call.IsRoutine },
+                ]}
                 data-call={call.IsWrite ? 'write' : 'read'}
                 title="{formatOffset(call.At - origin)} {call.Node} {call.Text}{location}"
                 style:left="{x}rem"
@@ -230,8 +229,7 @@
               >
                 {#if label !== null}
                   <span
-                    class={label.side}
-                    class:low={!isAbove}
+                    class={[label.side, { low: !isAbove }]}
                     style:max-width="{label.width - 0.5}rem"
                   >
                     {withWholeNames(call.Text, laneNames, label.width)}
@@ -240,7 +238,7 @@
               </div>
             {/each}
             {#each lane.Spans as span, i (i)}
-              {@const texts = spanTexts(span)}
+              {const texts = $derived(spanTexts(span))}
               <span
                 class="span"
                 data-state={span.State}
@@ -254,8 +252,9 @@
         {/each}
         <i class="lifeline" style:top="{centre(deviceRow)}rem"></i>
         {#each sequence.Device as content, i (i)}
-          {@const hasRoom =
-            spanWidth(content) >= Math.min(TICK_WIDTH * 1.5, textWidth(content.Text))}
+          {const hasRoom = $derived(
+            spanWidth(content) >= Math.min(TICK_WIDTH * 1.5, textWidth(content.Text)),
+          )}
           <span
             class="span content"
             title={content.Text}
@@ -266,10 +265,9 @@
         {/each}
         <div class="owners">
           {#each sequence.Owners as span (span.From)}
-            {@const texts = ownerTexts(span)}
+            {const texts = $derived(ownerTexts(span))}
             <span
-              class="span"
-              class:violation={span.IsViolation}
+              class={['span', { violation: span.IsViolation }]}
               data-state={ownerState(span)}
               data-testid="owners"
               data-count={span.Nodes.length}
@@ -281,7 +279,10 @@
             </span>
           {/each}
           {#each ticks as at (at)}
-            <time class:last={scale.x(at) > width - TICK_WIDTH / 2} style:left="{scale.x(at)}rem">
+            <time
+              class={{ last: scale.x(at) > width - TICK_WIDTH / 2 }}
+              style:left="{scale.x(at)}rem"
+            >
               {formatOffset(at - origin)} s
             </time>
           {/each}

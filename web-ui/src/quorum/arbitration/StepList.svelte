@@ -17,12 +17,12 @@
 <ol>
   {#each steps as step, i (i)}
     <li
-      class:violation={step.IsViolation}
+      class={{ violation: step.IsViolation }}
       aria-current={step.At === currentAt ? 'step' : undefined}
       data-testid="step"
       data-node={step.Node}
     >
-      <i class="step-number" class:error-text={step.IsViolation}>{i + 1}</i>
+      <i class={['step-number', { 'error-text': step.IsViolation }]}>{i + 1}</i>
       <button
         type="button"
         class="link"

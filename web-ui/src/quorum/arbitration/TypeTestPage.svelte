@@ -133,7 +133,7 @@
       {typeTests.progress ?? typeTests.problem ?? 'The test was stopped.'}
     </PageHeader>
   {:else if finding !== null}
-    {@const { Invariant: invariant } = finding.Violation}
+    {const { Invariant: invariant } = $derived(finding.Violation)}
     <PageHeader
       tone="bad"
       title="{type} is unsafe: {INVARIANTS[invariant]?.symptom ?? invariant}"
@@ -148,7 +148,7 @@
         <a href={withQuery({ seed: null })}>Test with {runs(seeds)}</a>.
       {/if}
       {#if report.Consequence !== null}
-        {@const { TwoHostsMs: twiceMs, IsSafeWithEpochs: isSafe } = report.Consequence}
+        {const { TwoHostsMs: twiceMs, IsSafeWithEpochs: isSafe } = $derived(report.Consequence)}
         Without fencing,
         <b>
           {twiceMs > 0
@@ -171,7 +171,7 @@
       <a href={withQuery({ seed: seed + 1 })}>seed {seed + 1}</a>.
     </PageHeader>
   {:else}
-    {@const { Takeover: takeover, Limits: limits } = report}
+    {const { Takeover: takeover, Limits: limits } = $derived(report)}
     <PageHeader
       tone={seeds < DEFAULT_SEEDS ? 'warn' : 'good'}
       title="{type}: no violation found in {runs(seeds)}"
@@ -202,7 +202,7 @@
   <div class="page-body">
     <form class="panel prose" onsubmit={apply}>
       Test
-      <span class="input" class:invalid={invalid === 'seeds'}>
+      <span class={['input', { invalid: invalid === 'seeds' }]}>
         <input
           name="seeds"
           aria-label="Number of seeds"
@@ -211,7 +211,7 @@
         />
       </span>
       seeds, or only seed
-      <span class="input" class:invalid={invalid === 'seed'}>
+      <span class={['input', { invalid: invalid === 'seed' }]}>
         <input
           name="seed"
           aria-label="Only this seed"
@@ -252,7 +252,7 @@
           <header>
             <h2>{finding === null ? 'What happened' : 'Shortest counterexample'}</h2>
             {#if finding !== null}
-              {@const { Scenario: scenario, Violation: violation } = finding}
+              {const { Scenario: scenario, Violation: violation } = $derived(finding)}
               <span>every step is required</span>
               <button
                 type="button"
@@ -290,9 +290,9 @@
               </thead>
               <tbody>
                 {#each comparable as other, i (i)}
-                  {@const { ResourceType, Properties } = other.request}
-                  {@const result = other.report}
-                  <tr class:selected={other.report === report}>
+                  {const { ResourceType, Properties } = $derived(other.request)}
+                  {const result = $derived(other.report)}
+                  <tr class={{ selected: other.report === report }}>
                     <th scope="row">
                       <a
                         class="name-link"
@@ -306,10 +306,10 @@
                       <small>{Properties.join(' ')}</small>
                     </th>
                     {#each columns as name (name)}
-                      {@const count = result.Broken[name] ?? 0}
-                      {@const outcome = count > 0 ? runs(count) : 'passed'}
+                      {const count = $derived(result.Broken[name] ?? 0)}
+                      {const outcome = $derived(count > 0 ? runs(count) : 'passed')}
                       <td>
-                        <span class="state-label" class:error-text={count > 0}>
+                        <span class={['state-label', { 'error-text': count > 0 }]}>
                           <Icon name={count > 0 ? 'cross' : 'check'} size={13} />{outcome}
                         </span>
                       </td>

@@ -50,14 +50,16 @@
       </thead>
       <tbody>
         {#each conclusion.Answers as answer, index (index)}
-          {@const { Label, Fatal } = design.Placements[answer.Placement] ?? {
-            Label: '',
-            Fatal: [],
-          }}
-          {@const { Value: value, Interval: interval } = answer.FalseFailoversPerYear}
+          {const { Label, Fatal } = $derived(
+            design.Placements[answer.Placement] ?? {
+              Label: '',
+              Fatal: [],
+            },
+          )}
+          {const { Value: value, Interval: interval } = $derived(answer.FalseFailoversPerYear)}
           {#if showsAll || index < SHOWN_ANSWERS || answer.IsCurrent}
             <tr
-              class:selected={index === 0 && run.isComplete && conclusion.IsAdvised}
+              class={{ selected: index === 0 && run.isComplete && conclusion.IsAdvised }}
               data-testid="answer"
               data-value={answer.Value}
               data-placement={answer.Placement}
@@ -70,11 +72,11 @@
                 {answer.Value}
                 {#if answer.IsCurrent}<small>current</small>{/if}
               </td>
-              <td class:error-text={Fatal.length > 0} class:wrap={Fatal.length > 1}>
+              <td class={{ 'error-text': Fatal.length > 0, wrap: Fatal.length > 1 }}>
                 {Fatal.join(', ') || 'none'}
               </td>
               <td class="right">
-                <span class="state-label" class:error-text={!answer.IsOutageAccepted}>
+                <span class={['state-label', { 'error-text': !answer.IsOutageAccepted }]}>
                   {@render excess(answer.IsOutageAccepted)}
                   {answer.OutageS === null ? 'never recovers' : `${answer.OutageS.toFixed(1)} s`}
                   {#if answer.OutageRangeS}<small>
@@ -83,7 +85,7 @@
                 </span>
               </td>
               <td class="right">
-                <span class="state-label" class:error-text={!answer.IsRateAccepted}>
+                <span class={['state-label', { 'error-text': !answer.IsRateAccepted }]}>
                   {@render excess(answer.IsRateAccepted)}
                   {value > 0 ? formatRate(value) : 'none seen'}
                   {#if interval !== null}

@@ -48,8 +48,8 @@
   <StudyActions name="scenario" {hasCluster} run={text === '' ? null : run} onStart={start} />
 {/snippet}
 {#snippet field(name: keyof typeof DEFAULTS, rustName: string, label: string, value: string)}
-  {@const isInvalid = run.planProblem?.Field === rustName}
-  <span class="input" class:invalid={isInvalid}>
+  {const isInvalid = $derived(run.planProblem?.Field === rustName)}
+  <span class={['input', { invalid: isInvalid }]}>
     <input
       aria-label={label}
       aria-invalid={isInvalid}

@@ -59,8 +59,8 @@
   defaultValue: number | undefined,
   unit = '',
 )}
-  {@const isInvalid = problem?.Field === field}
-  <span class="input" class:invalid={isInvalid}>
+  {const isInvalid = $derived(problem?.Field === field)}
+  <span class={['input', { invalid: isInvalid }]}>
     <input
       aria-label={label}
       aria-invalid={isInvalid}
@@ -75,7 +75,7 @@
 <div class="prose">
   <p>
     Vary
-    <span class="input" class:invalid={problem?.Field === 'Property'}>
+    <span class={['input', { invalid: problem?.Field === 'Property' }]}>
       <select
         aria-label="Property to vary"
         value={design?.Property}
@@ -88,7 +88,7 @@
     from {@render number('From', 'Lowest value', design?.From)} to
     {@render number('To', 'Highest value', design?.To)}, with
     {@render number('Runs', 'Runs at each value', design?.Runs)} runs each. Assume that
-    <span class="input" class:invalid={problem?.Field === 'Subject'}>
+    <span class={['input', { invalid: problem?.Field === 'Subject' }]}>
       <select
         aria-label="Node or site that fails"
         value={design?.Subject}

@@ -131,19 +131,21 @@
     Choose one of the available studies.
   </PageHeader>
 {:else}
-  {@const hasAdvice = isConcluded && conclusion !== null && conclusion.Answers.length > 0}
-  {@const titleWithoutAdvice = run.isRunning
-    ? 'How long should the cluster wait for heartbeats?'
-    : 'No recommendation is available'}
+  {const advice = $derived(isConcluded && conclusion?.Answers.length ? conclusion : null)}
+  {const titleWithoutAdvice = $derived(
+    run.isRunning
+      ? 'How long should the cluster wait for heartbeats?'
+      : 'No recommendation is available',
+  )}
   <PageHeader
-    tone={hasAdvice || run.isRunning ? 'simulated' : 'unknown'}
+    tone={advice || run.isRunning ? 'simulated' : 'unknown'}
     icon="question"
-    title={hasAdvice ? conclusion.Title : titleWithoutAdvice}
+    title={advice?.Title ?? titleWithoutAdvice}
     {actions}
     below={change !== null ? changes : undefined}
   >
-    {#if hasAdvice}
-      {conclusion.Text}
+    {#if advice}
+      {advice.Text}
     {:else}
       {#if run.isRunning}
         A long timeout delays recovery. A short timeout can mistake a network glitch for a crash and

@@ -34,7 +34,7 @@
   <header>
     <h2>{title}</h2>
     {#if run.progress?.Html}
-      {@const page = run.progress.Html}
+      {const page = $derived(run.progress.Html)}
       <button
         type="button"
         class="btn bare compact push-right"
@@ -52,9 +52,9 @@
   {:else}
     <ul class="findings">
       {#each findings as finding, i (i)}
-        {@const { Outcome, Lines, test } = finding}
-        {@const page = PAGES[test]}
-        <li class:failed={Outcome === 'Failed'} data-testid="finding" data-outcome={Outcome}>
+        {const { Outcome, Lines, test } = $derived(finding)}
+        {const page = $derived(PAGES[test])}
+        <li class={{ failed: Outcome === 'Failed' }} data-testid="finding" data-outcome={Outcome}>
           <Icon name={Outcome === 'Failed' ? 'cross' : 'warning'} size={14} />
           <div>
             <span class="sr-only">{Outcome}:</span>
@@ -63,7 +63,7 @@
           {#if Lines !== undefined}
             <button type="button" class="link" onclick={() => onWatch(Lines)}>Simulate</button>
           {:else if page !== undefined}
-            {@const [label, href] = page}
+            {const [label, href] = $derived(page)}
             <a {href}>{label}</a>
           {/if}
         </li>

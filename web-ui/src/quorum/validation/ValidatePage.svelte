@@ -86,7 +86,7 @@
           <details data-testid="validation-test" data-outcome={test.Outcome}>
             <summary>
               {test.Name}
-              <span class="state-label" class:error-text={test.Outcome === 'Failed'}>
+              <span class={['state-label', { 'error-text': test.Outcome === 'Failed' }]}>
                 <Icon name={ICONS[test.Outcome]} size={13} />{humanize(test.Outcome)}
               </span>
             </summary>

@@ -25,12 +25,11 @@
       <span>{summarizeTimeline(sim.timeline, current.at)}</span>
     </span>
     {#each sim.branches as branch (branch.id)}
-      {@const difference = divergence(branch.actions, sim.actions)}
-      {@const isShown = compared?.id === branch.id}
+      {const difference = $derived(divergence(branch.actions, sim.actions))}
+      {const isShown = $derived(compared?.id === branch.id)}
       <button
         type="button"
-        class="btn"
-        class:isShown
+        class={['btn', { isShown }]}
         aria-pressed={isShown}
         data-testid="branch"
         title={isShown ? 'Hide this branch' : 'Compare with the current branch'}

@@ -54,11 +54,11 @@
     </header>
     <ul>
       {#each forecasts as forecast (forecast.Lines.join())}
-        {@const lost = forecast.Quorum === 'Lost'}
-        {@const isSplit = (forecast.SplitBrainRuns ?? 0) > 0}
-        {@const isAtRisk = isSplit || lost || forecast.Quorum === 'Uncertain'}
-        {@const durations = outages(forecast)}
-        <li class:here={forecast.Lines.join() === current.Lines.join()} data-testid="fault">
+        {const lost = $derived(forecast.Quorum === 'Lost')}
+        {const isSplit = $derived((forecast.SplitBrainRuns ?? 0) > 0)}
+        {const isAtRisk = $derived(isSplit || lost || forecast.Quorum === 'Uncertain')}
+        {const durations = $derived(outages(forecast))}
+        <li class={{ here: forecast.Lines.join() === current.Lines.join() }} data-testid="fault">
           <button
             type="button"
             class="plain"
@@ -68,7 +68,7 @@
           >
             {meanings.describeFault(forecast.Lines)}
           </button>
-          <span class="status-label" class:bad={isAtRisk}>
+          <span class={['status-label', { bad: isAtRisk }]}>
             <Icon name={isAtRisk ? 'cross' : 'check'} size={13} />{isSplit
               ? 'Split brain'
               : QUORUM_LABELS[forecast.Quorum]}
@@ -81,11 +81,10 @@
                 {forecast.Groups.length === 0 ? 'no outage' : 'until repaired'}
               </small>{:else}
               {#each durations as ms, i (i)}<i style:left={x(ms)}></i>{/each}
-              {@const isLeft = Math.min(...durations) > LABEL_FRACTION * maxMs}
+              {const isLeft = $derived(Math.min(...durations) > LABEL_FRACTION * maxMs)}
               <small
                 style:left={x(isLeft ? Math.min(...durations) : Math.max(...durations))}
-                class:left={isLeft}
-                class:right={!isLeft}
+                class={{ left: isLeft, right: !isLeft }}
               >
                 {slowest(forecast)?.Outage?.Text}
               </small>

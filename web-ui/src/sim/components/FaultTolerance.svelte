@@ -18,7 +18,7 @@
   {UNAVAILABLE_TITLES[simulator.status]}, so forecasts are not available yet.
   <a href="#/learn">Details</a>
 {:else if simulator.isAvailable && !sim.isActive}
-  <span class:critical={(tolerance?.Critical.length ?? 0) > 0} data-testid="tolerance">
+  <span class={{ critical: (tolerance?.Critical.length ?? 0) > 0 }} data-testid="tolerance">
     {tolerance?.Text.replace(/\.?$/, '.')}
   </span>
 {/if}

@@ -40,7 +40,7 @@
     data-verdict={verdict?.Kind}
   >
     <header>
-      <h2 class:wrong={verdict?.Kind === 'Wrong'}>
+      <h2 class={{ wrong: verdict?.Kind === 'Wrong' }}>
         {#if verdict !== null}<Icon name={ICONS[verdict.Kind]} size={14} />{/if}{title}
       </h2>
       {#if forecast !== null}
@@ -71,7 +71,7 @@
           <dt>Cause</dt>
           <dd data-testid="forecast-reasons">{verdict.Reasons.join(' ')}</dd>
         {/if}
-        <dt class:sr-only={sim.isActive}>Expected</dt>
+        <dt class={{ 'sr-only': sim.isActive }}>Expected</dt>
         <dd class="prediction" data-testid="forecast-said">
           {#if forecast.Refusal !== null}<p>{forecast.Refusal}</p>{/if}
           {#if !sim.isActive}<p>

@@ -42,7 +42,8 @@
     Resources: failures,
   }).filter(([, lines]) => lines.length > 0);
 
-  let victims = $state<string[]>([]);
+  const dies = $state<Record<string, boolean>>({});
+  const victims = $derived(nodes.filter((node) => dies[node]));
   const isChosen = $state<Record<string, boolean>>({});
 
   const chosen = $derived(sections.flatMap(([, lines]) => lines).filter((line) => isChosen[line]));
@@ -60,7 +61,7 @@
     <details open>
       <summary>Nodes</summary>
       {#each nodes as node (node)}
-        <label><input type="checkbox" value={node} bind:group={victims} />{node} dies</label>
+        <label><input type="checkbox" bind:checked={dies[node]} />{node} dies</label>
       {/each}
     </details>
     {#each sections as [title, lines] (title)}

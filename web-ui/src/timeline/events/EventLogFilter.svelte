@@ -74,8 +74,7 @@
   <span class="count">{count}</span>
   <button
     type="button"
-    class="btn"
-    class:held={isPaused}
+    class={['btn', { held: isPaused }]}
     aria-pressed={isPaused}
     data-testid="hold"
     onclick={onTogglePause}

@@ -53,7 +53,7 @@
       <Icon name={LEVEL_ICONS[entry.Level]} size={12} /><span class="sr-only">{entry.Level}</span>
     </span>
     <span class="mono component" title={COMPONENTS[entry.Component]}>{entry.Component}</span>
-    <span class="text" class:severe={entry.Level === 'Error' || entry.Level === 'Critical'}>
+    <span class={['text', { severe: entry.Level === 'Error' || entry.Level === 'Critical' }]}>
       {#if entry.EventId !== null}<span class="id" title="FailoverClustering event ID">
           {entry.EventId}
         </span>{/if}
