@@ -5,6 +5,10 @@
 
 # Any image of Debian 13 or later.
 ARG BASE_IMAGE=debian:13-slim
+# Debian's own Node.js is too old for the dashboard's build.
+ARG NODE_IMAGE=node:26-slim
+
+FROM ${NODE_IMAGE} AS node
 
 FROM ${BASE_IMAGE} AS compilers
 ARG DEBIAN_FRONTEND=noninteractive
@@ -18,7 +22,7 @@ ENV LANG=C.UTF-8 HOME=/home/wolfden RUSTUP_HOME=/opt/rustup
 # The home folder is empty and writable by all, so that `--user` can name the owner of a mounted folder.
 RUN useradd --uid 1000 --home-dir "$HOME" --no-create-home --shell /bin/bash wolfden \
     && install -d -m 1777 "$HOME" /work
-ARG RUST_VERSION=1.95
+ARG RUST_VERSION=1.100
 # Any user may add a target, as in the official Rust images.
 RUN export CARGO_HOME=/tmp/cargo \
     && rustup toolchain install "$RUST_VERSION" --profile minimal --no-self-update \
@@ -30,8 +34,10 @@ RUN export CARGO_HOME=/tmp/cargo \
 FROM compilers AS development
 ARG DEBIAN_FRONTEND=noninteractive
 RUN apt-get update -qq \
-    && apt-get install -qq --no-install-recommends git iproute2 nodejs npm procps \
+    && apt-get install -qq --no-install-recommends git iproute2 libatomic1 procps \
     && rm -rf /var/lib/apt/lists/*
+COPY --from=node /usr/local/bin /usr/local/bin
+COPY --from=node /usr/local/lib/node_modules /usr/local/lib/node_modules
 USER wolfden
 
 FROM development AS build

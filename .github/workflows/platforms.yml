@@ -20,8 +20,8 @@ jobs:
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4
         with:
-          node-version: 22
-      - run: rustup toolchain install 1.95 --profile minimal && rustup default 1.95
+          node-version: 26
+      - run: rustup toolchain install 1.100 --profile minimal && rustup default 1.100
       - uses: Swatinem/rust-cache@v2
       - if: runner.os == 'Linux' && runner.arch == 'X64'
         run: sudo apt-get update -qq && sudo apt-get install -qq --no-install-recommends gcc-mingw-w64-x86-64

@@ -17,7 +17,7 @@ jobs:
     timeout-minutes: 180
     # The tests use Debian's packages, and make namespaces and mounts.
     container:
-      image: rust:1.95-bookworm
+      image: rust:1.100-bookworm
       options: --privileged --init
     steps:
       - uses: actions/checkout@v4

@@ -49,9 +49,12 @@ SCRIPT
     cd /home/user/wolfden
     as_user rustup default "$0"
 
+    # The official build of Node.js needs this library.
+    apt-get update -qq
+    apt-get install -qq --no-install-recommends libatomic1 >/dev/null
+
     if as_user cargo demo 2>/tmp/advice; then exit 1; fi
     grep -F "apt-get install build-essential" /tmp/advice || { cat /tmp/advice && exit 1; }
-    apt-get update -qq
     apt-get install -qq --no-install-recommends build-essential >/dev/null
     as_user bash -eu ../readme-commands.sh' "${toolchain##*/}"
 echo "A clone works on a new Debian."

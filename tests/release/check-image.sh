@@ -3,7 +3,7 @@
 #
 #     check-image.sh [IMAGE]
 #
-# With IMAGE, nothing is built. The base image comes from mmdebstrap, so no registry is needed.
+# With IMAGE, nothing is built. The base image comes from mmdebstrap and Node.js from this computer, so no registry is needed.
 set -euo pipefail
 here=$(dirname "$(realpath "${BASH_SOURCE[0]}")")
 image=${1:-localhost/wolfden-test}
@@ -13,7 +13,10 @@ if (($# == 0)); then
     podman image exists localhost/wolfden-base ||
         tar --create -C "$("$here/new-debian.sh" 13)" . -C / ./usr/local/share/ca-certificates |
         podman import --quiet --change ENV=PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin - localhost/wolfden-base
-    podman build --isolation chroot --layers=false --build-arg BASE_IMAGE=localhost/wolfden-base --tag "$image" "$here/../.."
+    tar --create -C "$(dirname "$(realpath "$(command -v node)")")/.." --transform 's,^,usr/local/,S' bin/{node,npm,npx} lib/node_modules/npm |
+        podman import --quiet - localhost/wolfden-node
+    podman build --isolation chroot --layers=false --build-arg BASE_IMAGE=localhost/wolfden-base \
+        --build-arg NODE_IMAGE=localhost/wolfden-node --tag "$image" "$here/../.."
 fi
 
 if [[ -z ${WOLFDEN_IN_NAMESPACE-} ]]; then

@@ -15,6 +15,8 @@ pub const BUILD_DEMO: &str = "build --locked --workspace --test demo --bin clust
     wolfden-test --features cluster-svc/external-dashboard";
 /// The target of the dashboard's simulator.
 pub const WASM_TARGET: &str = "wasm32-unknown-unknown";
+/// The major version that `web-ui/package.json` requires.
+const MIN_NODE_VERSION: u32 = 26;
 const INSTALL_NODE: &str = "Install a current one from nodejs.org, or with nvm: `nvm install \
     --lts` (macOS: `brew install node`).";
 
@@ -31,7 +33,7 @@ pub enum MissingToolError {
 
 impl fmt::Display for MissingToolError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let needed = "The dashboard is built with Node.js 20.19, or with 22.12 or newer";
+        let needed = format!("The dashboard is built with Node.js {MIN_NODE_VERSION} or newer");
         match self {
             MissingToolError::Node => write!(f, "Node.js is missing. {needed}.\n{INSTALL_NODE}"),
             MissingToolError::NewerNode(version) => {
@@ -88,13 +90,10 @@ fn has_target(target: &str) -> bool {
     })
 }
 
-/// `version` is as in `v20.19.0`.
+/// `version` is as in `v26.1.0`.
 fn check_node_version(version: &str) -> Result<(), MissingToolError> {
-    let mut numbers =
-        version.trim_start_matches('v').split('.').map(|number| number.parse().unwrap_or(0));
-    let actual = (numbers.next().unwrap_or(0), numbers.next().unwrap_or(0));
-    // These are the versions that vite supports.
-    let is_supported = matches!(actual, (20, 19..) | (22, 12..) | (23.., _));
+    let major = version.trim_start_matches('v').split('.').next().unwrap_or_default();
+    let is_supported = major.parse().is_ok_and(|major: u32| major >= MIN_NODE_VERSION);
     if is_supported { Ok(()) } else { Err(MissingToolError::NewerNode(version.to_owned())) }
 }
 
@@ -110,10 +109,10 @@ mod tests {
 
     #[test]
     fn node_versions_are_compared_as_numbers() {
-        for version in ["v20.19.0", "v20.100.1", "v22.12.0", "v100.0.0"] {
+        for version in ["v26.0.0", "v27.1.0", "v100.0.0"] {
             assert_eq!(check_node_version(version), Ok(()), "{version}");
         }
-        for version in ["v20.9.0", "v21.7.3", "v22.11.0", "v18.20.4", "v8.17.0", ""] {
+        for version in ["v25.100.0", "v20.19.0", "v8.17.0", ""] {
             assert_eq!(
                 check_node_version(version),
                 Err(MissingToolError::NewerNode(version.to_owned()))

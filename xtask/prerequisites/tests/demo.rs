@@ -11,7 +11,7 @@ use std::time::Duration;
 use wolfden_prerequisites::web::SIMULATOR_LOG;
 use wolfden_test_support::wait::holds_within;
 
-const NODE: (&str, &str) = ("node", "echo v22.12.0");
+const NODE: (&str, &str) = ("node", "echo v26.0.0");
 const NPM: (&str, &str) = ("npm", "true");
 /// Its standard library is in `lib` beside it, once that exists.
 const RUSTC: (&str, &str) = ("rustc", "echo ${0%/*}/lib");
