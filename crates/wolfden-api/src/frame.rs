@@ -58,10 +58,10 @@ pub type DecodeError = postcard::DeserializerError<postcard::UnexpectedEnd, Infa
 #[derive(Debug, thiserror::Error)]
 pub enum MalformedBody {
     /// The message cannot be encoded.
-    #[error("{0}")]
+    #[error("the message cannot be encoded")]
     Encode(EncodeError),
     /// The bytes do not encode the message's type.
-    #[error("{0}")]
+    #[error("they cannot be decoded")]
     Decode(DecodeError),
     /// This many bytes follow the message.
     #[error("{0} bytes are left over")]

@@ -197,7 +197,7 @@ async fn run_server(
     if !transcript.verify(secret, Role::Caller, &message, &proof) {
         return Err(io::Error::other("it does not know the secret of this cluster"));
     }
-    postcard::from_bytes(&message).map_err(io::Error::other)
+    postcard::from_bytes(&message).map_err(|_| io::Error::other("its request cannot be decoded"))
 }
 
 async fn send<T: Serialize>(stream: &mut (impl AsyncWrite + Unpin), message: &T) -> io::Result<()> {

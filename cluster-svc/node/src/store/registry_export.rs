@@ -116,7 +116,7 @@ impl RegistryCopy {
         let position =
             hive_store.db().get(META_TREE, POSITION_KEY)?.ok_or(RegistryCopyError::NoCopy)?;
         let (applied, at) = postcard::from_bytes(&position)
-            .map_err(|error| RegistryCopyError::Damaged(error.to_string()))?;
+            .map_err(|_| RegistryCopyError::Damaged("its position cannot be decoded".into()))?;
         Ok(RegistryCopy { hive, applied, at })
     }
 }
@@ -205,9 +205,9 @@ impl RegistryExporter {
 /// Why the copy of the registry was not written.
 #[derive(Debug, thiserror::Error)]
 enum ExportError {
-    #[error(transparent)]
+    #[error("the snapshot cannot be decoded")]
     Decode(#[from] DecodeError),
-    #[error(transparent)]
+    #[error("the position cannot be encoded")]
     Encode(#[from] EncodeError),
     #[error(transparent)]
     Store(#[from] StoreError),
