@@ -175,8 +175,11 @@ pub(super) enum CutStatus {
 }
 
 impl Cuts {
+    /// Whether nothing is cut. A limitation is only a note on a cut.
     pub(super) fn is_empty(&self) -> bool {
-        *self == Cuts::default()
+        self.faults == ActiveFaults::default()
+            && self.sites.is_empty()
+            && self.device_paths.is_empty()
     }
 
     /// The links that are cut on some networks only, one direction each.
@@ -351,4 +354,18 @@ fn sides<'a>(
         .iter()
         .all(|(node, ends)| if left.contains(node) { *ends == right } else { *ends == left });
     is_exact.then_some(if left.len() <= right.len() { (left, right) } else { (right, left) })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// A lab notes its limitations until a cut between sites is restored, even if each of its links
+    /// has been restored already.
+    #[test]
+    fn limitation_alone_is_no_cut() {
+        let limitations = ["A cut separates only the Cluster services.".to_owned()].into();
+        let before = Cuts { limitations, ..Cuts::default() };
+        assert!(before.without(&Cuts::default()).is_empty());
+    }
 }
