@@ -107,6 +107,8 @@ cases! {
             [Fault::Network { part: NetworkPart::Cable(_), .. }];
         network_link: TWO_NETWORKS, "cut network 2 n2 n3; restore network 2 n2 n3; cut network 2 n2 n3; restore n2 n3",
             [Fault::Network { part: NetworkPart::Link(..), .. }];
+        only_network_link: PLAIN, "cut network 1 n2 n3; restore network 1 n2 n3", [];
+        only_network_cable_behind_site_cut: SITES, "cut network 1 of n3; cut site A B; restore network 1 of n3; restore site A B", [];
         partition_of_unplugged_node: PLAIN, "unplug n3; partition n1 n2 | n3; restore n1 n3, restore n2 n3; plug n3", [];
 
         site_power: SITES, "kill site B; start site B", [Fault::Site { fault: SiteFault::Power { .. }, .. }];

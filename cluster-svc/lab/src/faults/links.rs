@@ -34,15 +34,13 @@ pub(crate) async fn set_link(lab: &LabState, change: &LinkChange) -> Result<(), 
         return Err(Refusal::new(win32::ERROR_INVALID_PARAMETER, text).with_fact("Node", &from));
     }
 
-    let layout = lab.layout();
-    let networks: Vec<u8> =
-        if layout.has_several() { layout.networks().collect() } else { Vec::new() };
+    let networks: Vec<u8> = lab.layout().networks().collect();
     if let Some(network) = change.network
         && !networks.contains(&network)
     {
-        let text = match networks.last() {
-            Some(last) => format!("the lab has no network {network}; use 1 to {last}"),
-            None => "the nodes of this lab share one network; cut the whole link".to_owned(),
+        let text = match networks.len() {
+            1 => "the nodes of this lab share one network; cut the whole link".to_owned(),
+            last => format!("the lab has no network {network}; use 1 to {last}"),
         };
         return Err(Refusal::new(win32::ERROR_CLUSTER_NETWORK_NOT_FOUND, text)
             .with_fact("Network", network));
@@ -94,17 +92,16 @@ pub(crate) async fn set_network(
         let text = format!("the lab has no network '{network}'");
         return Err(Refusal::new(win32::ERROR_CLUSTER_NETWORK_NOT_FOUND, text));
     };
-    // With one network, there is only the whole link.
-    let number = lab.layout().has_several().then_some(number);
 
     let nodes: Vec<String> = view.nodes.iter().map(|node| node.name.clone()).collect();
     for (from, to) in part.links(&nodes, cut) {
         let (from, to) = (from.clone(), to.clone());
-        set_link(lab, &LinkChange { from, to, cut, both_ways: true, network: number }).await?;
+        set_link(lab, &LinkChange { from, to, cut, both_ways: true, network: Some(number) })
+            .await?;
     }
     for node in nodes.iter().filter(|node| part.includes_cable(node, cut)) {
         if cut || view.faults.cables.contains(&(node.clone(), network.to_owned())) {
-            set_cables(lab, node, number, cut).await?;
+            set_cables(lab, node, Some(number), cut).await?;
         }
     }
     Ok(())

@@ -100,6 +100,13 @@ pub(crate) async fn push_links(lab: &LabState) {
     }
 }
 
+/// Whether one direction of a link is cut as a whole. A cut on the only network has that effect.
+pub(crate) fn is_link_cut(lab: &LabState, state: &MutableState, from: &str, to: &str) -> bool {
+    state.faults.links.contains(&(from.to_owned(), to.to_owned()))
+        || !lab.layout().has_several()
+            && state.faults.network_links.contains(&(from.to_owned(), to.to_owned(), 1))
+}
+
 /// The state of all links of the node `name`, cut or not. For each peer there is one request
 /// for the whole link, and one for each network.
 fn cut_requests(
@@ -108,8 +115,7 @@ fn cut_requests(
     name: &str,
     member: &LabNode,
 ) -> Vec<CutRequest> {
-    let is_cut =
-        |from: &str, to: &str| state.faults.links.contains(&(from.to_owned(), to.to_owned()));
+    let is_cut = |from: &str, to: &str| is_link_cut(lab, state, from, to);
     let is_cut_on = |network: u8, from: &str, to: &str| {
         state.faults.network_links.contains(&(from.to_owned(), to.to_owned(), network))
     };

@@ -229,8 +229,7 @@ fn service_args(lab: &LabState, state: &MutableState, name: &str) -> Vec<String>
     for (other, id) in
         state.members.iter().filter_map(|(other, member)| Some((other, state.id_of(member)?)))
     {
-        let is_cut =
-            |from: &str, to: &str| state.faults.links.contains(&(from.to_owned(), to.to_owned()));
+        let is_cut = |from: &str, to: &str| paths::is_link_cut(lab, state, from, to);
         match (is_cut(other, name), is_cut(name, other)) {
             (true, true) => args.extend(["--lab-cut".into(), id.to_string()]),
             (true, false) => args.extend(["--lab-cut".into(), format!("{id}:in")]),
