@@ -38,6 +38,8 @@ RUN apt-get update -qq \
     && rm -rf /var/lib/apt/lists/*
 COPY --from=node /usr/local/bin /usr/local/bin
 COPY --from=node /usr/local/lib/node_modules /usr/local/lib/node_modules
+# Like the other tools, Node.js is to trust the certificate authorities of the base image.
+ENV NODE_USE_SYSTEM_CA=1
 USER wolfden
 
 FROM development AS build
