@@ -18,6 +18,7 @@
 //! | `recent_notices` | the latest notices, replicated with the state |
 //! | `time_correction` | correcting cluster time |
 //! | `codec` | how the state and log entries are serialized |
+//! | `replay` | rebuilding the state from a store |
 //! | `panic_containment` | a command that panics is refused |
 //! | `consistency_check` | consistency checks of a whole state |
 //!
@@ -39,6 +40,7 @@ mod panic_containment;
 pub mod policy;
 pub mod properties;
 mod recent_notices;
+mod replay;
 pub mod rules;
 mod shared_volumes;
 mod time_correction;
@@ -76,6 +78,7 @@ pub use properties::typed_config::{
     ClusterConfig, GroupConfig, NodeConfig, ResourceConfig, TypeConfig,
 };
 pub use recent_notices::RecentNotices;
+pub use replay::Replay;
 pub use rules::check_name;
 pub use shared_volumes::{REDIRECTED_ACCESS, SharedVolume, VolumeState};
 pub(crate) use timers::Timers;

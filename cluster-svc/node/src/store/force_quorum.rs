@@ -10,7 +10,6 @@
 //! yet lack quorum, and the modified store under the old lineage would be a second majority.
 
 use wolfden_engine::Lineage;
-use wolfden_engine::state::ClusterState;
 
 use super::identity::Identity;
 use super::node_dirs::NodeDirs;
@@ -34,12 +33,12 @@ pub fn force_quorum(folders: &NodeDirs, identity: &mut Identity) -> Result<(), S
 /// committed yet.
 fn prepare(folders: &NodeDirs, identity: &mut Identity) -> Result<(), StartError> {
     // The files are closed again before they are exchanged.
-    let (_, mut stored) = StoreFile::open(&folders.store, identity.voter)?;
+    let (_, stored) = StoreFile::open(&folders.store, identity.voter)?;
     let engine_error = |error| StartError::Engine { folder: folders.store.clone(), error };
-    ClusterState::authoritative(&stored, identity.node)
-        .and_then(|_| stored.force_sole_voter(identity.voter))
+    let forced = stored
+        .force_quorum(identity.node, identity.voter)
         .map_err(|error| engine_error(error.into()))?;
-    replace_store::prepare(folders, identity.voter, &stored)?;
+    replace_store::prepare(folders, identity.voter, &forced)?;
 
     identity.lineage = next_lineage(identity.highest_known_lineage());
     identity.forced = true;

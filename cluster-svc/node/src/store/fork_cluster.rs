@@ -207,8 +207,8 @@ impl CopiedNode {
 /// A sort key for stores, newest last: lineage, then last term and last index as in a Raft
 /// election.
 pub(super) fn recency(identity: &Identity, stored: &StoredState) -> (Lineage, u64, u64) {
-    let term = stored.entries.last().map_or(stored.snapshot.term, |entry| entry.term);
-    (identity.lineage, term, stored.last_index())
+    let (term, index) = stored.recency();
+    (identity.lineage, term, index)
 }
 
 /// The parent folders of the original node and of the copy, if they differ.

@@ -15,8 +15,8 @@ use clusreg::store::StoreError;
 use serde::Serialize;
 use wolfden_api::Time;
 use wolfden_engine::Lineage;
-use wolfden_engine::replica::{EntryBody, StoredState, StoredStateError};
-use wolfden_engine::state::{ClusterCopy, ClusterState, Inconsistency, LogBatch};
+use wolfden_engine::replica::{EntryBody, LogEntry, StoredState, StoredStateError};
+use wolfden_engine::state::{ClusterCopy, Inconsistency, LogBatch, Replay};
 
 use super::identity::{Identity, IdentityError};
 use super::node_dirs::NodeDirs;
@@ -91,35 +91,31 @@ impl Salvage {
         };
 
         let snapshot = stored.snapshot.index;
-        if snapshot == 0 {
-            return Err(StoredStateError::Empty.into());
-        }
         if let Some(until) = until.filter(|until| *until < snapshot) {
             return Err(RepairError::InsideSnapshot { until, snapshot });
         }
 
-        let mut state = ClusterState::from_bytes(&stored.snapshot.data)
-            .map_err(|_| StoredStateError::Unreadable(snapshot))?;
+        let mut replay = Replay::new(&stored.snapshot)?;
         // An inconsistency that came with the snapshot is no reason to give up the entries after
         // it.
-        let was_consistent = matches!(state.check(), Ok(()) | Err(Inconsistency::BrokenRule(_)));
+        let was_consistent =
+            matches!(replay.state().check(), Ok(()) | Err(Inconsistency::BrokenRule(_)));
 
         let mut entries = Vec::new();
         for entry in
             stored.entries.iter().take_while(|entry| until.is_none_or(|until| entry.index <= until))
         {
-            let (commands, panics) =
-                match replay(&mut state, entry.index, &entry.body, was_consistent) {
-                    Ok(replayed) => replayed,
-                    Err(reason) => {
-                        damage = Some(format!("entry {}: {reason}", entry.index));
-                        break;
-                    }
-                };
+            let (commands, panics) = match replay_entry(&mut replay, entry, was_consistent) {
+                Ok(replayed) => replayed,
+                Err(reason) => {
+                    damage = Some(format!("entry {}: {reason}", entry.index));
+                    break;
+                }
+            };
             entries.push(ReplayedEntry {
                 index: entry.index,
                 term: entry.term,
-                time: state.at,
+                time: replay.state().at,
                 commands,
                 panics,
             });
@@ -196,28 +192,26 @@ enum ReplayError {
 }
 
 /// Applies one entry. Returns its command names and panic messages.
-fn replay(
-    state: &mut ClusterState,
-    index: u64,
-    body: &EntryBody,
+fn replay_entry(
+    replay: &mut Replay,
+    entry: &LogEntry,
     check_consistency: bool,
 ) -> Result<(Vec<String>, Vec<String>), ReplayError> {
-    let bytes = match body {
-        EntryBody::Empty => return Ok((vec!["(new leader)".to_owned()], Vec::new())),
-        EntryBody::Change(change) => return Ok((vec![format!("{change:?}")], Vec::new())),
-        EntryBody::Data(bytes) => bytes,
-    };
-
-    let batch = LogBatch::from_bytes(bytes).map_err(|_| ReplayError::Undecodable)?;
-    let applied = state.apply_without_updates(index, &batch);
+    let applied = replay.apply(entry).map_err(|_| ReplayError::Undecodable)?;
     // A cluster can live with a broken rule, such as a name that it was formed with.
     if check_consistency
-        && let Err(damage) = state.check()
+        && let Err(damage) = replay.state().check()
         && !matches!(damage, Inconsistency::BrokenRule(_))
     {
         return Err(damage.into());
     }
 
+    let bytes = match &entry.body {
+        EntryBody::Empty => return Ok((vec!["(new leader)".to_owned()], applied.panics)),
+        EntryBody::Change(change) => return Ok((vec![format!("{change:?}")], applied.panics)),
+        EntryBody::Data(bytes) => bytes,
+    };
+    let batch = LogBatch::from_bytes(bytes).map_err(|_| ReplayError::Undecodable)?;
     let commands =
         batch.proposals.iter().zip(&applied.outcomes).map(
             |(proposal, (_, outcome))| match outcome {
@@ -232,8 +226,8 @@ fn replay(
 mod tests {
     use wolfden_api::{Guid, NodeId, Operation};
     use wolfden_engine::RequestId;
-    use wolfden_engine::replica::{HardState, LogEntry, Write};
-    use wolfden_engine::state::Proposal;
+    use wolfden_engine::replica::{HardState, Write};
+    use wolfden_engine::state::{ClusterState, Proposal};
 
     use super::*;
     use crate::lifecycle::start;

@@ -10,7 +10,7 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-use crate::replica::{EntryBody, LogEntry, Payload, Replica, Voters};
+use crate::replica::{LogEntry, Payload, Replica, Voters};
 use crate::state::{Applied, ClusterState};
 
 /// Log entries to apply to a copy of the state; see
@@ -42,16 +42,7 @@ impl ApplyJob {
         let ApplyJob { mut state, mut voters, entries } = self;
         let mut results = VecDeque::with_capacity(entries.len());
         for LogEntry { index, term, body } in entries {
-            let payload = match body {
-                EntryBody::Empty => Payload::Empty,
-                EntryBody::Data(data) => Payload::Data(data),
-                EntryBody::Change(change) => {
-                    // The replica ignores a change that has become invalid, too.
-                    voters = change.apply_to(&voters).unwrap_or(voters);
-                    Payload::Voters(voters.clone())
-                }
-            };
-
+            let payload = Payload::of(body, &mut voters);
             let Some(applied) = Arc::make_mut(&mut state).apply_payload(index, &payload, true)
             else {
                 break;

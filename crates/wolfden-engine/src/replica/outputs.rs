@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
 use super::raft_conversions::RaftError;
-use super::stored_state::{RaftSnapshot, Write};
+use super::stored_state::{EntryBody, RaftSnapshot, Write};
 use super::voters::{VoterChangeError, VoterId, Voters};
 use super::wire::RaftMessage;
 
@@ -85,6 +85,24 @@ pub enum Payload {
     Voters(Voters),
     /// Nothing to apply; it only moves the index.
     Empty,
+}
+
+impl Payload {
+    /// What a replica will deliver for an entry. `voters` are those before the entry, and are
+    /// updated.
+    pub(crate) fn of(body: EntryBody, voters: &mut Voters) -> Payload {
+        match body {
+            EntryBody::Empty => Payload::Empty,
+            EntryBody::Data(data) => Payload::Data(data),
+            EntryBody::Change(change) => {
+                // The replica ignores a change that has become invalid, too.
+                if let Ok(changed) = change.apply_to(voters) {
+                    *voters = changed;
+                }
+                Payload::Voters(voters.clone())
+            }
+        }
+    }
 }
 
 /// Why the replica refused a request. Nothing has changed.

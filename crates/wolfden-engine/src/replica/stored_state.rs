@@ -230,6 +230,22 @@ impl StoredState {
         self.entries.last().map_or(self.snapshot.index, |entry| entry.index)
     }
 
+    /// The term of the entry at `index`; `None` if the log does not reach it, or if it precedes the
+    /// snapshot's last entry.
+    pub fn term_at(&self, index: u64) -> Option<u64> {
+        if index == self.snapshot.index {
+            return Some(self.snapshot.term);
+        }
+        let position = self.entries.binary_search_by_key(&index, |entry| entry.index).ok()?;
+        Some(self.entries[position].term)
+    }
+
+    /// Orders the stores of one lineage as an election does: by the last entry's term, and then by
+    /// its index. The greater store has every committed entry that the other has.
+    pub fn recency(&self) -> (u64, u64) {
+        (self.entries.last().map_or(self.snapshot.term, |entry| entry.term), self.last_index())
+    }
+
     /// The [`LogPosition`] of an incarnation that starts from this store.
     pub fn log_position(&self) -> LogPosition {
         LogPosition { term: self.hard_state.term, index: self.last_index() }
@@ -320,11 +336,9 @@ impl StoredState {
     /// Force quorum: turns the store of one survivor into a cluster of its own
     /// (docs/internals/raft.md section 6).
     ///
-    /// Called on the closed store of the node started with `/fq`. The log's tail is kept, because
+    /// This is the replica's part of [`StoredState::force_quorum`]. The log's tail is kept, because
     /// it may hold acknowledged writes; voter changes in it become empty entries, because they
-    /// refer to former members. The caller must also raise the lineage number, or the old stores
-    /// could form a second majority, and must give every returning node a new id and an empty
-    /// store.
+    /// refer to former members.
     ///
     /// # Errors
     /// [`StoredStateError::Empty`] on a store that never belonged to a cluster, or what

@@ -86,11 +86,10 @@ impl World {
         };
         machine.end_resources();
 
-        let mut stored = machine.stored.clone();
-        let forced = ClusterState::authoritative(&stored, id)
-            .and_then(|state| stored.force_sole_voter(machine.voter).map(|()| Arc::new(state)));
-        match forced {
-            Ok(state) => {
+        match machine.stored.force_quorum(id, machine.voter) {
+            Ok(stored) => {
+                let state = ClusterState::authoritative(&stored, id);
+                let state = Arc::new(state.expect("forcing has checked the store"));
                 // Raise the lineage first: a forced store that kept its old lineage would form a
                 // second majority.
                 let newest =

@@ -203,3 +203,28 @@ fn force_does_not_take_the_witness_from_an_owner_that_defends_it() {
         ));
     }
 }
+
+/// Q could be deleted only because it had lost its vote, and forcing erases voter changes from the
+/// log. n4 has joined with a snapshot in which Q still votes.
+#[test]
+fn deleted_witness_stays_deleted() {
+    assert_passes(
+        "nodes 2
+         disk Q
+         quorum node and disk Q
+         begin
+         join n3
+         join n4
+         until votes n1 n2 n3 n4 witness
+         quorum node majority
+         until settled
+         offline Q
+         until settled
+         delete Q
+         until settled
+         kill n1 n2 n3 n4
+         force n4
+         until settled
+         expect refused 5007: cluster resource online Q",
+    );
+}

@@ -13,10 +13,7 @@ use wolfden_api::registry::{Batch, Value, ValueType};
 use wolfden_api::{Guid, NodeId, property_text};
 
 use crate::Lineage;
-use crate::replica::{
-    EntryBody, HardState, RaftSnapshot, StoredState, StoredStateError, VoterId, Voters,
-};
-use crate::state::command::LogBatch;
+use crate::replica::{HardState, RaftSnapshot, StoredState, StoredStateError, VoterId, Voters};
 use crate::state::effects::Effects;
 use crate::state::model::cluster_state::ClusterState;
 use crate::state::nodes::network;
@@ -101,42 +98,6 @@ impl ClusterCopy {
             state.replace_moved_witness(&mut effects);
         }
     }
-}
-
-impl ClusterState {
-    /// The state that the cluster has if the store of `node` is made authoritative: the snapshot
-    /// with the whole log applied, committed or not.
-    ///
-    /// # Errors
-    /// [`StoredStateError::Evicted`] if `node` is not part of that state. Its new lineage would
-    /// supersede the stores of the members without being able to run a cluster. Other errors mean
-    /// that the store is empty or inconsistent.
-    pub fn authoritative(
-        stored: &StoredState,
-        node: NodeId,
-    ) -> Result<ClusterState, StoredStateError> {
-        stored.check()?;
-        if stored.snapshot.index == 0 {
-            return Err(StoredStateError::Empty);
-        }
-
-        let mut state: ClusterState = decode(&stored.snapshot.data, stored.snapshot.index)?;
-        for entry in &stored.entries {
-            match &entry.body {
-                EntryBody::Data(bytes) => {
-                    let batch: LogBatch = decode(bytes, entry.index)?;
-                    state.apply_without_updates(entry.index, &batch);
-                }
-                EntryBody::Empty | EntryBody::Change(_) => state.applied = entry.index,
-            }
-        }
-
-        if state.nodes.contains_key(&node) { Ok(state) } else { Err(StoredStateError::Evicted) }
-    }
-}
-
-fn decode<T: serde::de::DeserializeOwned>(bytes: &[u8], index: u64) -> Result<T, StoredStateError> {
-    postcard::from_bytes(bytes).map_err(|_| StoredStateError::Unreadable(index))
 }
 
 /// One batch for each key with values that name something in the folder `from`.
