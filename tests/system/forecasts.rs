@@ -522,3 +522,38 @@ impl Trial<'_> {
         (outcome, outage)
     }
 }
+
+/// n3 was down when App was taken offline. Only the stores of the stopped nodes show that.
+#[test]
+fn forecast_without_quorum_knows_what_each_node_has_stored() {
+    let test_dir = TestDir::new();
+    let lab = Lab::up(&test_dir, 3);
+    lab.wait_for_nodes(&["n1", "n2", "n3"], "Up");
+    let run = |words: &[&str]| {
+        let output = lab::run_cli(&test_dir, &[&["--cluster", lab.url()], words].concat());
+        assert!(output.status.success(), "{words:?}: {}", combined_output(&output));
+        output.stdout
+    };
+    let forecast_owner = |line: &str| {
+        let json = run(&["what-if", line, "--json", "--runs", "2"]);
+        let forecast: Forecast = serde_json::from_slice(&json).expect("it is a forecast");
+        assert_eq!(forecast.quorum, QuorumForecast::Kept, "{line}");
+        let group = forecast.groups.into_iter().find(|group| group.name == "App");
+        group.and_then(|group| group.to[0].node.clone())
+    };
+
+    let program = ["--type", "Generic Application", "--param", "CommandLine=sleep 600"];
+    run(&["properties", "DynamicQuorum=0"]);
+    run(&["group", "create", "App"]);
+    run(&[&["resource", "create", "Sleep", "--group", "App"], &program[..]].concat());
+    run(&["group", "online", "App", "--node", "n3", "--wait"]);
+    run(&["lab", "kill", "n3", "--wait"]);
+    run(&["group", "offline", "App", "--wait"]);
+    run(&["lab", "kill", "n1", "n2", "--wait"]);
+    run(&["lab", "start", "n3"]);
+    eventually(|| lab.diagnostics(), || lab.request("GET", "/cluster", json!(null)).status == 200);
+
+    assert_eq!(forecast_owner("start n1"), None);
+    assert_eq!(forecast_owner("force n3").as_deref(), Some("n3"));
+    lab.shutdown();
+}

@@ -31,6 +31,7 @@ use std::time::Duration;
 use clusreg::store::StoreError;
 use tokio::sync::{oneshot, watch};
 use wolfden_api::Millis;
+use wolfden_engine::Lineage;
 use wolfden_engine::replica::{
     RaftSnapshot, ReplicaError, StoredState, StoredStateError, VoterId, Write,
 };
@@ -173,6 +174,18 @@ impl StoreFile {
     pub(super) fn write(&mut self, writes: &[Write]) -> Result<(), StoreError> {
         self.journal.append(writes)
     }
+}
+
+/// Reads the store in a node's directory, with its lineage, whether or not the node is running.
+/// `None` if the store cannot be read, or the node would not start from it.
+#[must_use]
+pub fn peek(directory: &Path) -> Option<(Lineage, StoredState)> {
+    let identity = Identity::load(directory).ok()??;
+    if identity.is_replacing_store || identity.is_rolled_back {
+        return None;
+    }
+    let stored = journal::peek(&directory.join(node_dirs::STORE_DIR)).ok()?;
+    Some((identity.lineage, stored))
 }
 
 /// The store thread's report to the node's task.

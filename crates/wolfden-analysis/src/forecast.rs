@@ -200,8 +200,11 @@ impl ClusterCopy {
     /// From the parts of a [`SimulationState`](wolfden_view::simulation::SimulationState).
     ///
     /// # Errors
-    /// If the state cannot be read.
+    /// If a state cannot be read.
     pub fn decode(state: &str, conditions: Conditions) -> Result<ClusterCopy, Refusal> {
+        for other in &conditions.other_states {
+            decode_state(&other.state)?;
+        }
         Ok(ClusterCopy { state: decode_state(state)?, conditions, witness: None })
     }
 
@@ -222,8 +225,8 @@ impl ClusterCopy {
             .collect()
     }
 
-    /// The nodes whose store the copy has to estimate, because they have missed a forced quorum.
-    fn estimated_stores(&self) -> Vec<String> {
+    /// The nodes whose stores are from before a forced quorum.
+    fn missed_force(&self) -> Vec<String> {
         if self.conditions.source == ConditionSource::Configuration {
             return Vec::new();
         }
@@ -359,7 +362,12 @@ fn summarize(copy: &ClusterCopy, question: &Question, results: &[RunResult]) -> 
     let mut summary = text::split_brain_summary(&split_brain, results)
         .map_or_else(|| text::summary(quorum, &groups, results), text::Summary::plain);
     let split_brain_runs = results.iter().filter(|result| result.has_split_brain).count() as u32;
-    let mut unaware = copy.estimated_stores();
+    // The copy cannot rule out a second cluster if it has estimated a node's votes, or if the real
+    // witness may not have heard of the force either.
+    let mut unaware = copy.missed_force();
+    if copy.state.quorum.witness.is_none() {
+        unaware.retain(|node| !copy.conditions.has_other_state(node));
+    }
     unaware.retain(|node| results.iter().any(|result| result.unaware_of_force.contains(node)));
     if split_brain_runs == 0 && !unaware.is_empty() {
         let names = text::list(&unaware, "and");

@@ -933,11 +933,59 @@ fn nodes_that_have_missed_a_forced_quorum_form_a_second_cluster_in_the_copy() {
         "there is a split brain: Web runs on two nodes at once"
     );
 
-    // The copy cannot know whether n1 was left with the only vote.
+    // One of three votes is no majority.
     let alone = cluster.ask("start n1").summary;
-    assert!(alone.starts_with("n1 missed the forced quorum and may form a second"), "{alone}");
+    assert!(alone.starts_with("n1 stays out"), "{alone}");
     let prevented = cluster.ask("prevent n1").summary;
     assert!(prevented.starts_with("n1 stays out"), "{prevented}");
+}
+
+/// Outside a lab, the copy cannot know whether n1 was left with the only vote.
+#[test]
+fn forecast_warns_of_a_node_whose_store_from_before_a_force_is_unknown() {
+    let mut copy = forced_and_cut_off().copy();
+    copy.conditions.other_states.clear();
+
+    let both = ask(&copy, "start n1 n2").expect("a forecast");
+    assert_eq!(both.split_brain, ["Web"]);
+    assert_mentions(&both.left_out, "What n1 and n2 stored before quorum was forced");
+    let alone = ask(&copy, "start n1").expect("a forecast").summary;
+    assert!(alone.starts_with("n1 missed the forced quorum and may form a second"), "{alone}");
+}
+
+/// Dynamic quorum had left n1 with the only vote, which the forced node has not heard of.
+#[test]
+fn last_voter_that_has_missed_a_forced_quorum_forms_a_second_cluster_alone() {
+    let cluster = Cluster::new(
+        "nodes 3\ngroup Web on n1\nresource App in Web\n",
+        "kill n3\nuntil settled\nstop n2\nuntil settled\nexpect votes n1\nkill n1\nforce n3\n\
+         until settled\ncut n1 n3",
+    );
+    assert_eq!(cluster.ask("start n1").split_brain, ["Web"]);
+}
+
+/// n3 has missed that Web was taken offline, and the nodes that know of it are down.
+#[test]
+fn cluster_resumes_from_a_state_that_only_stopped_nodes_have() {
+    let cluster = Cluster::new(
+        "nodes 3\ngroup Web on n3\nresource App in Web\ndynamic quorum off\n",
+        "kill n3\nuntil settled\ncluster group offline Web --wait\nkill n1 n2\nstart n3",
+    );
+    assert_eq!(destinations(&cluster.ask("start n1")).get("Web"), None, "Web stays offline");
+    assert_eq!(destinations(&cluster.ask("force n3"))["Web"], ["n3"]);
+}
+
+/// n3 was down when Web was taken offline, so its store still wants Web online.
+#[test]
+fn forced_quorum_starts_from_the_state_of_the_forced_node() {
+    let cluster = Cluster::new(
+        "nodes 3\ngroup Web on n3\nresource App in Web\n",
+        "kill n3\nuntil settled\noffline Web",
+    );
+    let lines = ["kill n1 n2", "force n3"].map(str::to_owned).to_vec();
+    let question = Question { setup: Vec::new(), lines, runs: Some(4) };
+    let answer = forecast::forecast(&cluster.copy(), &question).expect("a forecast");
+    assert_eq!(destinations(&answer)["Web"], ["n3"]);
 }
 
 /// The witness serves only the forced cluster.

@@ -9,8 +9,9 @@ use base64::engine::general_purpose::STANDARD as BASE64;
 use serde::{Deserialize, Serialize};
 use wolfden_api::codes::win32;
 use wolfden_api::{Guid, Refusal, Time};
+use wolfden_engine::replica::{EntryBody, LogEntry, StoredState};
 use wolfden_engine::state::{ClusterState, NodeState, ResourceState};
-use wolfden_engine::{Change, Notice};
+use wolfden_engine::{Change, Lineage, Notice, StateVersion};
 
 use crate::ViewContext;
 use crate::active_faults::ActiveFaults;
@@ -72,6 +73,27 @@ pub struct Conditions {
     pub resources: BTreeMap<String, ResourceConditions>,
     /// Members that did not answer; the faults that are injected there are missing.
     pub silent: Vec<String>,
+    /// What the nodes have stored that did not follow the cluster's latest changes. Only a lab
+    /// knows this.
+    pub other_states: Vec<OtherState>,
+}
+
+/// A state in some nodes' stores that differs from the state of the copy.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+#[serde(rename_all = "PascalCase")]
+pub struct OtherState {
+    pub nodes: Vec<String>,
+    /// Encoded like [`SimulationState::state`].
+    pub state: String,
+}
+
+/// One node's store, for [`Conditions::add_stores`].
+#[derive(Clone, Debug)]
+pub struct NodeStore {
+    pub node: String,
+    pub lineage: Lineage,
+    pub stored: StoredState,
 }
 
 /// Where the [`Conditions`] come from.
@@ -135,7 +157,7 @@ impl SimulationState {
         }
 
         let fingerprint = conditions.fingerprint(&hasher.finish().to_string());
-        SimulationState { state: BASE64.encode(state.to_bytes()), conditions, fingerprint }
+        SimulationState { state: encode_state(state), conditions, fingerprint }
     }
 
     /// Replaces what the nodes have inferred with what the lab knows. `machines` and
@@ -155,6 +177,20 @@ impl SimulationState {
 
         self.fingerprint = conditions.fingerprint(&self.fingerprint);
     }
+
+    /// See [`Conditions::add_stores`].
+    pub fn add_stores(&mut self, stores: &[NodeStore]) {
+        if !stores.is_empty()
+            && let Ok(mut state) = decode_state(&self.state)
+        {
+            self.conditions.add_stores(&mut state, stores);
+            self.state = encode_state(&state);
+        }
+    }
+}
+
+fn encode_state(state: &ClusterState) -> String {
+    BASE64.encode(state.to_bytes())
 }
 
 /// Reads [`SimulationState::state`].
@@ -167,6 +203,18 @@ pub fn decode_state(text: &str) -> Result<ClusterState, Refusal> {
             a new copy.";
         Refusal::new(win32::ERROR_INVALID_DATA, text)
     })
+}
+
+impl NodeStore {
+    /// The size of its snapshot and its commands.
+    #[must_use]
+    pub fn bytes(&self) -> usize {
+        let entries = self.stored.entries.iter().map(|entry| match &entry.body {
+            EntryBody::Data(data) => data.len(),
+            EntryBody::Empty | EntryBody::Change(_) => 0,
+        });
+        self.stored.snapshot.data.len() + entries.sum::<usize>()
+    }
 }
 
 impl NodeReport {
@@ -283,6 +331,50 @@ impl Conditions {
         }
     }
 
+    /// Records what each node that is not a member would start from. Without quorum, that is every
+    /// node, and `state` is replaced with the newest one that any node has stored.
+    ///
+    /// With quorum, `stores` must also include one member's store. Stores that are empty or damaged
+    /// are ignored.
+    pub fn add_stores(&mut self, state: &mut ClusterState, stores: &[NodeStore]) {
+        let mut versions: BTreeMap<StateVersion, Vec<&NodeStore>> = BTreeMap::new();
+        for store in stores {
+            let applied = committed_index(store, stores, state);
+            let version = StateVersion { lineage: store.lineage, applied };
+            versions.entry(version).or_default().push(store);
+        }
+
+        // The newest comes first, because it may replace `state`.
+        for (version, mut holders) in versions.into_iter().rev() {
+            let is_same_lineage = version.lineage == state.quorum.lineage;
+            if !self.lacks_quorum {
+                let is_member = |store: &NodeStore| {
+                    state.find_node(&store.node).is_some_and(|node| node.state == NodeState::Up)
+                };
+                // The log of a node that is joining may have grown since `state` was read.
+                let is_following = is_same_lineage && version.applied >= state.applied;
+                holders.retain(|store| !is_member(store) && !is_following);
+            }
+
+            let Some(first) = holders.first() else { continue };
+            let Ok(stored) = ClusterState::from_store(&first.stored, version.applied) else {
+                continue;
+            };
+            if is_same_lineage && version.applied >= state.applied {
+                *state = stored;
+            } else {
+                let nodes = holders.iter().map(|store| store.node.clone()).collect();
+                self.other_states.push(OtherState { nodes, state: encode_state(&stored) });
+            }
+        }
+    }
+
+    /// Whether `node` has one of the [`Conditions::other_states`].
+    #[must_use]
+    pub fn has_other_state(&self, node: &String) -> bool {
+        self.other_states.iter().any(|other| other.nodes.contains(node))
+    }
+
     fn fingerprint(&self, previous: &str) -> String {
         let mut hasher = DefaultHasher::new();
         let frozen: Vec<&String> = self.frozen.keys().collect();
@@ -292,6 +384,23 @@ impl Conditions {
         format!("{:?}", (faults, &self.sites, &self.site_links)).hash(&mut hasher);
         format!("{:016x}", hasher.finish())
     }
+}
+
+/// The last entry of `store` that is known to be committed. A node hears of a commit only after it
+/// has stored the entry, so its own commit index may be lower.
+fn committed_index(store: &NodeStore, stores: &[NodeStore], state: &ClusterState) -> u64 {
+    let peers = || stores.iter().filter(|peer| peer.lineage == store.lineage).map(|p| &p.stored);
+    let applied = (state.quorum.lineage == store.lineage).then_some(state.applied);
+    let commit = peers().map(|peer| peer.hard_state.commit).chain(applied).max().unwrap_or(0);
+
+    // The newest log has every committed entry. Other logs may end in entries that it has replaced.
+    let own = &store.stored;
+    let newest = peers().max_by_key(|peer| peer.recency()).unwrap_or(own);
+    let is_committed = |entry: &&LogEntry| {
+        entry.index <= commit && newest.term_at(entry.index) == Some(entry.term)
+    };
+    let shared = own.entries.iter().rfind(is_committed).map_or(0, |entry| entry.index);
+    shared.max(own.hard_state.commit).max(own.snapshot.index)
 }
 
 /// How long the latest successful calls of Online and Offline took, by resource. `notices` are

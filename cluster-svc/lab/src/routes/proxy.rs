@@ -15,12 +15,13 @@ use axum::response::{IntoResponse, Response};
 use serde_json::Value;
 use wolfden_api::codes::win32;
 use wolfden_api::{Level, Refusal, RequestError};
+use wolfden_node::store;
 use wolfden_server::http;
 use wolfden_server::http::error::ApiError;
 use wolfden_server::http::large_responses;
 use wolfden_server::rest::{MAX_IMPORT_BYTES, consistency, reject_dot_segments};
-use wolfden_view::simulation::SimulationState;
-use wolfden_view::wait::Goal;
+use wolfden_view::simulation::{NodeStore, SimulationState};
+use wolfden_view::wait::{Goal, Machine};
 use wolfden_view::{Accepted, parse_level};
 
 use crate::discovery;
@@ -346,7 +347,8 @@ fn merge_lab_events(
     Value::Array(list).to_string().into_bytes()
 }
 
-/// `GET /simulations/state`: the response of a node, with the faults that the lab has injected.
+/// `GET /simulations/state`: the response of a node, with the faults that the lab has injected
+/// and with what the other nodes have stored.
 pub(crate) async fn simulation_state(
     state: State<Arc<LabState>>,
     mut request: Request,
@@ -368,16 +370,44 @@ pub(crate) async fn simulation_state(
     parts.headers.remove(header::CONTENT_LENGTH);
 
     configuration::refresh_sites(&lab).await;
-    let estimated_bytes = 3 * bytes.len();
+    let stores = read_stores(&lab, &machines).await;
+    let stored_bytes: usize = stores.iter().map(NodeStore::bytes).sum();
+    let estimated_bytes = 3 * (bytes.len() + stored_bytes);
     let add_lab = move || {
         let Ok(mut copy) = serde_json::from_slice::<SimulationState>(&bytes) else {
             return bytes.to_vec();
         };
         copy.add_lab(&lab.view(), &machines, was_at_rest);
+        copy.add_stores(&stores);
         serde_json::to_vec(&copy).expect("its maps have text keys")
     };
     match large_responses::build(estimated_bytes, add_lab).await {
         Ok(completed) => Response::from_parts(parts, Body::from(completed)),
         Err(busy) => ApiError::from(busy).into_response(),
     }
+}
+
+/// The stores of the nodes that do not follow the cluster, and that of one node that does. Empty if
+/// all of them do.
+async fn read_stores(lab: &LabState, machines: &[Machine]) -> Vec<NodeStore> {
+    let lineage_with_quorum = |machine: &Machine| {
+        machine.status().filter(|status| status.is_quorate).map(|status| status.version.lineage)
+    };
+    let newest = machines.iter().filter_map(lineage_with_quorum).max();
+    let (following, others): (Vec<&Machine>, Vec<&Machine>) = machines
+        .iter()
+        .partition(|machine| newest.is_some() && lineage_with_quorum(machine) == newest);
+    if others.is_empty() {
+        return Vec::new();
+    }
+
+    let mut stores = Vec::new();
+    for machine in others.iter().chain(following.first()) {
+        let directory = lab.state().members.get(&machine.name).map(|member| member.dir.clone());
+        let read = tokio::task::spawn_blocking(move || store::peek(&directory?));
+        if let Ok(Some((lineage, stored))) = read.await {
+            stores.push(NodeStore { node: machine.name.clone(), lineage, stored });
+        }
+    }
+    stores
 }

@@ -287,6 +287,14 @@ pub(super) fn salvage(folder: &Path) -> Result<Option<(StoredState, Option<Strin
     }
 }
 
+/// Reads a journal without locking it, so a node may be writing to it or about to open it. The
+/// result has everything that was written before the call.
+pub(super) fn peek(folder: &Path) -> Result<StoredState, StoreError> {
+    let path = folder.join(JOURNAL_FILE);
+    let file = File::open(&path).map_err(io_error("opening", &path))?;
+    Ok(read_contents(folder, &file)?.stored)
+}
+
 /// The file whose inode and creation time distinguish a journal from its copies. It is never
 /// replaced.
 pub(super) fn fingerprint_file(folder: &Path) -> PathBuf {

@@ -107,7 +107,8 @@ pub(super) fn left_out(
              side is copied."
         ));
     }
-    let estimated = copy.estimated_stores();
+    let mut estimated = copy.missed_force();
+    estimated.retain(|node| !conditions.has_other_state(node));
     if !estimated.is_empty() {
         sentences.push(format!(
             "What {} stored before quorum was forced. The forecast assumes the current \
@@ -170,10 +171,10 @@ pub(super) fn left_out(
         ));
     }
 
-    if conditions.lacks_quorum && conditions.running.len() < state.nodes.len() {
+    if conditions.lacks_quorum && conditions.source == ConditionSource::Nodes {
         sentences.push(
-            "Changes that only the nodes that are down have stored. Without quorum, the copy starts \
-             from the newest state of a running node."
+            "What the other nodes have stored. Without quorum, all nodes of the copy start from the \
+             state of the node that has responded."
                 .to_owned(),
         );
     }

@@ -49,15 +49,7 @@ impl World {
         world.now = START.max(Time(state.at.0 + 1));
         follow_configuration(&mut world.sites, state);
 
-        let index = state.applied.max(1);
         let data = apply_cache.encode(state.clone());
-        let stored = |data: Bytes, voters: &Voters| StoredState {
-            hard_state: HardState { term: 1, vote: 0, commit: index },
-            snapshot: RaftSnapshot { index, term: 1, voters: voters.clone(), data },
-            ..StoredState::default()
-        };
-
-        let voters = &state.quorum.voters;
         if let Some(witness) = &state.quorum.witness {
             let mut device = Device::for_resource(state, witness.resource, witness.kind);
             let data = if witness.kind == Witness::Disk { data.clone() } else { Bytes::new() };
@@ -65,7 +57,7 @@ impl World {
             let mut folder = Folder::default();
             folder.stores.insert(
                 (state.quorum.lineage, witness.voter),
-                VecMap::from([(epoch, stored(data, voters))]),
+                VecMap::from([(epoch, store_of(state, data))]),
             );
             for _ in 0..epoch {
                 // Raise the device's epoch to the one that the cluster has agreed on; no
@@ -77,20 +69,33 @@ impl World {
         }
 
         for node in state.nodes.values() {
-            let (store, lineage) = if has_missed_force(state, node) {
-                let earlier = state_before_force(state);
-                let Quorum { voters, lineage, .. } = earlier.quorum.clone();
-                (stored(apply_cache.encode(earlier), &voters), lineage)
-            } else {
-                (stored(data.clone(), voters), state.quorum.lineage)
-            };
+            let store = store_of(state, data.clone());
             let mut machine = world.new_machine(node.id, &node.config.name, node.voter, store);
-            machine.lineage = lineage;
+            machine.lineage = state.quorum.lineage;
             machine.stored_incarnation = node.incarnation;
             machine.utc_offset_minutes = node.utc_offset_minutes;
             world.machines.insert(node.id, machine);
         }
+
+        let unaware = state.nodes.values().filter(|node| has_missed_force(state, node));
+        let unaware: Vec<NodeId> = unaware.map(|node| node.id).collect();
+        if !unaware.is_empty() {
+            world.replace_stores(&unaware, &state_before_force(state));
+        }
         world
+    }
+
+    /// Gives stores with `state` to these nodes, whose services must not run.
+    pub(super) fn replace_stores(&mut self, nodes: &[NodeId], state: &ClusterState) {
+        let store = store_of(state, state.to_bytes().into());
+        for node in state.nodes.values().filter(|node| nodes.contains(&node.id)) {
+            let Some(machine) = self.machines.get_mut(&node.id) else { continue };
+            machine.stored = store.clone();
+            machine.voter = node.voter;
+            machine.lineage = state.quorum.lineage;
+            machine.stored_incarnation = machine.stored_incarnation.max(node.incarnation);
+            machine.reset_recorded_progress();
+        }
     }
 
     /// Captures what is needed to copy this world. Returns `None` if no node is running, or if the
@@ -123,6 +128,17 @@ impl World {
     }
 }
 
+/// A store with only a snapshot of `state`, whose content is `data`. All stores of a copy have the
+/// same term, so the one with the newer state wins an election.
+fn store_of(state: &ClusterState, data: Bytes) -> StoredState {
+    let index = state.applied.max(1);
+    StoredState {
+        hard_state: HardState { term: 1, vote: 0, commit: index },
+        snapshot: RaftSnapshot { index, term: 1, voters: state.quorum.voters.clone(), data },
+        ..StoredState::default()
+    }
+}
+
 /// Whether the node's store is from before quorum was forced. Such a node rejoins with a new store
 /// once it hears of the force, and may form a second cluster until then.
 #[must_use]
@@ -133,8 +149,8 @@ pub fn has_missed_force(state: &ClusterState, node: &Node) -> bool {
         && !state.quorum.voters.voters.contains(&node.voter)
 }
 
-/// Estimates the state of a node that has missed a forced quorum. The forced cluster does not know
-/// which votes that node has stored, so this takes the votes of a cluster with all nodes up.
+/// Estimates the state of a node that has missed a forced quorum. Only a lab knows which votes that
+/// node has stored, so this takes the votes of a cluster with all nodes up.
 fn state_before_force(state: &ClusterState) -> ClusterState {
     let witness = state.quorum.witness.as_ref();
     let mut votes = state.votes();

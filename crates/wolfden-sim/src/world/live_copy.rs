@@ -7,13 +7,17 @@
 //! An *incarnation* is one run of a node's Cluster service. The *conditions* describe the live
 //! cluster beyond its replicated state, such as running nodes, cut links and measured call times.
 
+use std::collections::BTreeSet;
+
 use wolfden_api::call::{EntryPoint, Fault, Status};
 use wolfden_api::reservation::{Challenge, ChallengeStep, Contender};
 use wolfden_api::{EntryPointKind, Millis, NodeId, Time, Witness, built_in_types};
 use wolfden_engine::state::{ClusterState, NodeState, Resource, ResourceState};
 use wolfden_engine::{DeviceRecord, Engine, Event};
 use wolfden_view::lab::SiteView;
-use wolfden_view::simulation::{ConditionSource, Conditions, measure_calls};
+use wolfden_view::simulation::{
+    ConditionSource, Conditions, NodeStore, decode_state, measure_calls,
+};
 use wolfden_view::trace::EntryPointFault;
 
 use super::behaviours::InjectedFault;
@@ -113,7 +117,15 @@ impl World {
             ..Conditions::default()
         };
         conditions.add_machines(&survey.machines.as_ref()?.machines);
-        Some((state.clone(), conditions))
+
+        let stores = self.machines.values().map(|machine| NodeStore {
+            node: machine.name.clone(),
+            lineage: machine.lineage,
+            stored: machine.stored.clone(),
+        });
+        let mut state = state.clone();
+        conditions.add_stores(&mut state, &stores.collect::<Vec<_>>());
+        Some((state, conditions))
     }
 
     /// Lets the seed choose the Raft leader and a pause, so that a fault meets any leader, and
@@ -129,11 +141,7 @@ impl World {
     /// A world whose services have not started, but can resume with the incarnations recorded in
     /// `state`.
     pub(super) fn for_resuming(seed: u64, state: &ClusterState) -> World {
-        let mut resumed = state.clone();
-        // The new engines number their requests from the beginning, so forget the old request
-        // numbers.
-        resumed.outcomes.clear();
-        resumed.done_below.clear();
+        let resumed = without_requests(state.clone());
         let mut world = World { is_resumed: true, ..World::with_stores(seed, &resumed) };
         world.add_traces_of_witness_host(state);
         world
@@ -184,6 +192,17 @@ impl World {
     ) -> World {
         let mut world = World::for_resuming(seed, state);
         world.now = world.now.max(Time(conditions.time));
+
+        // These nodes know only their own store, in which they may still be members.
+        let mut members: BTreeSet<NodeId> = state.up_nodes().iter().copied().collect();
+        for other in &conditions.other_states {
+            let Ok(own) = decode_state(&other.state).map(without_requests) else { continue };
+            let nodes = node_ids(state, &other.nodes);
+            members.retain(|id| !nodes.contains(id));
+            members.extend(nodes.iter().filter(|id| own.up_nodes().contains(id)));
+            world.replace_stores(&nodes, &own);
+        }
+
         world.copy_custom_witness(state, witness);
         world.add_devices(state, conditions);
         for resource in state.resources.values() {
@@ -224,7 +243,7 @@ impl World {
             let id = node.id;
             let is_frozen = conditions.frozen.contains_key(name);
             let has_lost_quorum = conditions.lacks_quorum
-                && node.state == NodeState::Up
+                && members.contains(&id)
                 && !conditions.starting.contains(name);
 
             if !is_frozen && !conditions.running.contains(name) {
@@ -408,6 +427,14 @@ impl World {
             ..default
         });
     }
+}
+
+/// A copy's engines number their requests from the beginning, so its states must not remember the
+/// old request numbers.
+fn without_requests(mut state: ClusterState) -> ClusterState {
+    state.outcomes.clear();
+    state.done_below.clear();
+    state
 }
 
 /// The kind of device that a resource reserves before it is online.
