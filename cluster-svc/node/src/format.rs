@@ -6,7 +6,7 @@
 
 /// Written to the identity file, the journal and a cloud witness's blobs, and sent at the start of
 /// each connection.
-pub const VERSION: u32 = 18;
+pub const VERSION: u32 = 19;
 
 /// A store or a peer has another format. The message continues a sentence that begins with its
 /// name.

@@ -55,8 +55,8 @@ pub use command::{Command, CommandOutput, LogBatch, NodeCommand, Proposal, Remov
 pub use consistency_check::{CachedItem, Inconsistency};
 pub use deltas::{Delta, Update};
 pub use model::cluster_state::{
-    ClusterState, DrainCheck, DrainStatus, Group, Move, MoveKind, Node, NodeState, Resource,
-    ResourceState, ResourceType, TypeNotification,
+    ClusterState, DrainCheck, DrainStatus, Group, Move, MoveKind, Node, NodeState, RegisteredName,
+    Resource, ResourceState, ResourceType, TypeNotification,
 };
 pub use model::group_state::GroupState;
 pub use model::object_lookup::kind_label_and_code;

@@ -11,7 +11,8 @@ use wolfden_api::rpc::Kind;
 use wolfden_api::{Guid, NodeId, Refusal, WindowsVersion};
 use wolfden_engine::quorum::Model;
 use wolfden_engine::state::{
-    ClusterState, InterfaceState, NetworkState, NodeState, Resource, ResourceState, properties,
+    ClusterState, InterfaceState, NetworkState, NodeState, RegisteredName, Resource, ResourceState,
+    properties,
 };
 
 use super::{ViewContext, rfc3339};
@@ -264,12 +265,12 @@ pub struct NameView {
 }
 
 impl NameView {
-    /// The names that are online.
+    /// The names that are online. A changed name appears once its resource has been restarted.
     #[must_use]
     pub fn all(state: &ClusterState) -> Vec<NameView> {
         let is_distributed = |r: &Resource| r.config.class == Class::DistributedName;
 
-        let online = |r: &&Resource| r.state == ResourceState::Online && r.config.class.is_name();
+        let online = |r: &&Resource| r.state == ResourceState::Online;
 
         let parameter =
             |id: Guid, name: &str| state.hive.sz(&Object::Resource(id).parameters_key(), name);
@@ -279,27 +280,14 @@ impl NameView {
                 .or_else(|| parameter(id, "Address"))
         };
 
-        let name = |r: &Resource| {
-            parameter(r.id, "Name")
-                .filter(|name| !name.is_empty())
-                .unwrap_or_else(|| r.config.name.clone())
-        };
-        let aliases = |r: &Resource| -> Vec<String> {
-            let list = ["DnsName", "Aliases"]
-                .map(|property| parameter(r.id, property).unwrap_or_default())
-                .join(" ");
-            let is_alias = |alias: &&str| !alias.is_empty() && !same(alias, &name(r));
-            list.split([',', ';', ' ']).filter(is_alias).map(str::to_owned).collect()
-        };
-
-        let view = |r: &Resource| NameView {
-            name: name(r),
-            aliases: aliases(r),
+        let view = |r: &Resource, registered: &RegisteredName| NameView {
+            name: registered.name.clone(),
+            aliases: registered.aliases.clone(),
             addresses: if is_distributed(r) {
                 node_addresses(state, r.id)
             } else {
                 let is_registered = |id: &Guid| {
-                    r.registers_all_addresses
+                    registered.has_all_addresses
                         || state.resources.get(id).is_some_and(|p| p.state == ResourceState::Online)
                 };
                 r.config
@@ -316,7 +304,8 @@ impl NameView {
                 .unwrap_or_default(),
             resource: r.config.name.clone(),
         };
-        state.resources.values().filter(online).map(view).collect()
+        let names = state.resources.values().filter(online);
+        names.filter_map(|r| Some(view(r, r.registered_name.as_deref()?))).collect()
     }
 }
 

@@ -164,7 +164,7 @@ fn correct_resource(resource: &mut Resource, ahead: Millis) {
         details: _,
         state_sequence: _,
         counted_state: _,
-        registers_all_addresses: _,
+        registered_name: _,
     } = resource;
 
     let times = failures

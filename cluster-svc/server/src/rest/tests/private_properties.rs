@@ -110,7 +110,7 @@ fn value_of_the_wrong_type_is_shown_with_that_type_and_can_be_corrected() {
 }
 
 #[test]
-fn register_all_providers_ip_takes_effect_at_the_next_online() {
+fn changes_of_a_network_name_take_effect_at_the_next_online() {
     run_async(async {
         let fake = FakeBackend::new();
         let server = TestServer::start(&fake).await;
@@ -140,11 +140,14 @@ fn register_all_providers_ip_takes_effect_at_the_next_online() {
         post("/groups/Web/online").await;
         post("/resources/Spare/offline").await;
         set(name, "RegisterAllProvidersIP", Value::dword(1));
+        set(name, "Name", Value::sz("Shop"));
         assert_eq!(address_count().await, Some(1));
+        assert_eq!(server.get("/names").await[0]["Name"], "WWW");
 
         post("/resources/WWW/offline").await;
         post("/groups/Web/online").await;
         post("/resources/Spare/offline").await;
         assert_eq!(address_count().await, Some(2));
+        assert_eq!(server.get("/names").await[0]["Name"], "Shop");
     });
 }

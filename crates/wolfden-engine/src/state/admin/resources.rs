@@ -601,7 +601,7 @@ impl Resource {
             details: None,
             state_sequence: 0,
             counted_state: ResourceState::Offline,
-            registers_all_addresses: false,
+            registered_name: None,
         }
     }
 }

@@ -10,7 +10,8 @@ use std::sync::Arc;
 use clusreg::{Hive, SharedMap, VecMap, VecSet};
 use serde::{Deserialize, Serialize};
 use wolfden_api::call::{Cause, OpenSpec, StatusDetails};
-use wolfden_api::{ChangeOptions, Guid, NodeId, Refusal, Time};
+use wolfden_api::object::Object;
+use wolfden_api::{ChangeOptions, Guid, NodeId, Refusal, Time, names};
 
 use super::group_state::GroupState;
 use super::name_index::NameIndex;
@@ -318,8 +319,37 @@ pub struct Resource {
     pub state_sequence: u32,
     /// The displayed state that `state_sequence` belongs to.
     pub(in crate::state) counted_state: ResourceState,
-    /// For a network name: its RegisterAllProvidersIP was 1 when Online was last called.
-    pub registers_all_addresses: bool,
+    /// For a network name: what it has registered since Online was last called.
+    pub registered_name: Option<Arc<RegisteredName>>,
+}
+
+/// The private properties of a network name that take effect only when it comes online.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RegisteredName {
+    /// The Name property, or else the resource's name.
+    pub name: String,
+    /// The other names, from DnsName and Aliases.
+    pub aliases: Vec<String>,
+    /// RegisterAllProvidersIP is 1.
+    pub has_all_addresses: bool,
+}
+
+impl RegisteredName {
+    pub(in crate::state) fn read(hive: &Hive, resource: &Resource) -> RegisteredName {
+        let key = Object::Resource(resource.id).parameters_key();
+        let text = |property| hive.sz(&key, property).unwrap_or_default();
+
+        let mut name = text("Name");
+        if name.is_empty() {
+            name.clone_from(&resource.config.name);
+        }
+        let others = format!("{} {}", text("DnsName"), text("Aliases"));
+        let is_alias = |alias: &&str| !alias.is_empty() && !names::same(alias, &name);
+        let aliases = others.split([',', ';', ' ']).filter(is_alias).map(str::to_owned).collect();
+
+        let has_all_addresses = hive.dword(&key, "RegisterAllProvidersIP") == Some(1);
+        RegisteredName { name, aliases, has_all_addresses }
+    }
 }
 
 /// The states of the real RCM (reference 2.2) that are distinguished here.

@@ -21,14 +21,16 @@
 //! re-evaluation.
 
 use std::cmp::Reverse;
+use std::sync::Arc;
 
 use clusreg::VecSet;
-use wolfden_api::object::Object;
 use wolfden_api::{Guid, Level, names};
 
 use crate::Change;
 use crate::state::effects::Effects;
-use crate::state::model::cluster_state::{ClusterState, Group, NodeState, Resource, ResourceState};
+use crate::state::model::cluster_state::{
+    ClusterState, Group, NodeState, RegisteredName, Resource, ResourceState,
+};
 
 /// What to do with a resource.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -455,9 +457,8 @@ impl ClusterState {
             resource.generation += 1;
             resource.checkpoint = 0;
             if state == ResourceState::OnlineCallIssued && resource.config.class.is_name() {
-                let key = Object::Resource(id).parameters_key();
-                resource.registers_all_addresses =
-                    self.hive.dword(&key, "RegisterAllProvidersIP") == Some(1);
+                resource.registered_name =
+                    Some(Arc::new(RegisteredName::read(&self.hive, resource)));
             }
         }
         self.transition(id, state, effects);
