@@ -5,7 +5,8 @@
 //! 2. The new witness is brought online. A disk of Available Storage first moves to the core
 //!    group's node, so that it can join that group.
 //! 3. The quorum configuration changes. If this or an earlier step fails, the steps are undone,
-//!    except for that move.
+//!    except for that move. If the failing witness has made the core group fail over, that group
+//!    moves back.
 //! 4. The resource of a previous file share or cloud witness is deleted.
 
 use std::collections::VecDeque;
@@ -14,9 +15,9 @@ use wolfden_api::built_in_types::{Class, FILE_SHARE_WITNESS};
 use wolfden_api::codes::win32;
 use wolfden_api::object::Object;
 use wolfden_api::rpc::Kind;
-use wolfden_api::{Guid, Operation, Refusal, RequestError, Witness};
+use wolfden_api::{Guid, NodeId, Operation, Refusal, RequestError, Witness};
 use wolfden_engine::quorum::Model;
-use wolfden_engine::state::{ClusterState, NodeState, Resource, ResourceState};
+use wolfden_engine::state::{ClusterState, Group, NodeState, Resource, ResourceState};
 
 use crate::admin_command::verbs::{GroupChange, Named, ResourceChange};
 use crate::admin_command::{AdminCommand, CommandLine};
@@ -61,6 +62,8 @@ enum Task {
         kind: Option<Witness>,
         wait: Option<u32>,
     },
+    /// Moves the core group to this node, unless it is there already or cannot go there.
+    ReturnCoreGroup(NodeId),
     /// From here on, a failure is undone by these tasks, followed by those registered earlier.
     UndoWith(Vec<Task>),
     Committed,
@@ -114,6 +117,8 @@ impl WitnessProcedure {
         }
 
         let mut procedure = WitnessProcedure::default();
+        let core = state.groups.values().find(|group| group.is_core());
+        procedure.undo.extend(core.map(|core| Task::ReturnCoreGroup(core.owner)));
         if let Some(folder) = settings.folder(state) {
             settings.quorum_resource = Some(procedure.prepare_share(state, folder, share_type)?);
             kind = Some(Witness::FileShare);
@@ -142,7 +147,13 @@ impl WitnessProcedure {
 
     /// Deletes this resource, which was created for the change, if the change fails.
     pub fn delete_on_failure(&mut self, resource: &str) {
-        self.undo.extend(delete(resource));
+        self.undo_first(delete(resource).into());
+    }
+
+    fn undo_first(&mut self, tasks: Vec<Task>) {
+        for task in tasks.into_iter().rev() {
+            self.undo.push_front(task);
+        }
     }
 
     /// The next step. `state` must include the effects of the previous one.
@@ -215,11 +226,15 @@ impl WitnessProcedure {
                 return Err(Refusal::new(win32::ERROR_INVALID_OPERATION_ON_QUORUM, text));
             }
             Task::RequireRetired(_) => {}
-            Task::UndoWith(tasks) => {
-                for task in tasks.into_iter().rev() {
-                    self.undo.push_front(task);
+            Task::ReturnCoreGroup(id) => {
+                let core = state.groups.values().find(|group| group.is_core());
+                let node = state.nodes.get(&id);
+                let can_host = node.is_some_and(|node| node.state == NodeState::Up && !node.paused);
+                if can_host && let Some(core) = core.filter(|core| core.owner != id) {
+                    return self.start(move_group(state, core, id), state);
                 }
             }
+            Task::UndoWith(tasks) => self.undo_first(tasks),
             Task::Committed => {
                 self.is_committed = true;
                 self.undo.clear();
@@ -234,12 +249,7 @@ impl WitnessProcedure {
             && let Some(core) = state.groups.values().find(|group| group.is_core())
             && core.owner != group.owner
         {
-            self.tasks.push_back(Task::Run(AdminCommand::Group(GroupChange::Move {
-                name: group.config.name.clone(),
-                to: Some(state.node_name(core.owner)),
-                node: None,
-                ignore_locked: false,
-            })));
+            self.tasks.push_back(move_group(state, group, core.owner));
         }
 
         let name = &witness.config.name;
@@ -326,6 +336,15 @@ impl WitnessProcedure {
         self.tasks.extend(bring_online(name));
         Ok(name.clone())
     }
+}
+
+fn move_group(state: &ClusterState, group: &Group, to: NodeId) -> Task {
+    Task::Run(AdminCommand::Group(GroupChange::Move {
+        name: group.config.name.clone(),
+        to: Some(state.node_name(to)),
+        node: None,
+        ignore_locked: false,
+    }))
 }
 
 fn bring_online(name: &str) -> [Task; 2] {

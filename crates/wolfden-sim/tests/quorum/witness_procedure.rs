@@ -94,3 +94,16 @@ fn witness_that_does_not_work_leaves_the_previous_one() {
          expect votes n1 n2 witness",
     );
 }
+
+#[test]
+fn refused_change_leaves_the_core_group_on_its_node() {
+    assert_passes(
+        r#"nodes 3
+         resource Name in "Cluster Group"
+         online Name
+         begin
+         cut storage of n1 n2 n3
+         expect refused 5027: cluster quorum set --file-share-witness /srv/one
+         expect "Cluster Group" Online on n1"#,
+    );
+}
