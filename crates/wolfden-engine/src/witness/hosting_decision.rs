@@ -88,8 +88,11 @@ impl HostingInputs<'_> {
 
         if owner == Some(cx.node()) {
             let is_member = cx.is_member();
+            // A node that returns has quorum before it learns that the resource has moved on.
+            let local = self.membership.local();
+            let is_serving = is_member && local.has_caught_up() && !local.is_leaving();
             return match resource.state {
-                ResourceState::Online if is_member && !self.membership.local().is_leaving() => {
+                ResourceState::Online if is_serving => {
                     if self.arbiter.is_busy() {
                         WitnessIntent::Keep
                     } else {
