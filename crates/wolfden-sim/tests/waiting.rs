@@ -202,3 +202,23 @@ fn command_fails_unless_its_object_reaches_the_state_that_it_asked_for() {
     let partly_online = format!("{WEB}\nresource Extra in Web\noffline Extra");
     check(&partly_online, "cluster group move Web --wait; expect Web PartialOnline on n2", None);
 }
+
+/// The witness gets its vote only when n1 has probed it again, which can take three seconds.
+#[test]
+fn repair_of_a_storage_path_waits_for_the_vote_of_the_witness() {
+    let lines = "cluster lab cut storage of n1 --wait; cluster lab kill n4 --wait; \
+        cluster lab start n4 --wait; expect votes n2 n3 n4; \
+        cluster lab restore storage of n1 --wait; expect votes n1 n2 n3 n4 witness";
+    check("nodes 4\ndisk W\nquorum node and disk W", lines, None);
+}
+
+/// n4 needs the witness for quorum, and so hosts it although its resource has failed. n1 still
+/// believes that it owns that resource when it returns.
+#[test]
+fn return_of_a_node_waits_for_its_vote_while_a_failed_witness_votes() {
+    let lines = "partition n1 | n2 n3 n4; until settled; kill n3; until votes n2 n4 witness; \
+        cut witness; until settled; kill n2; until quorum lost at n4; \
+        restore witness; until quorum kept at n4; until settled; expect W Failed; \
+        cluster lab restore n1 n4 --wait; expect votes n1 n4 witness; expect witness on n4";
+    check("nodes 4 timing real\ndisk W\nquorum node and disk W", lines, None);
+}

@@ -126,24 +126,36 @@ impl ClusterState {
             resource.state == ResourceState::Online
                 && self.groups.get(&resource.group).is_some_and(|g| !self.is_unplugged(g.owner))
         });
-        let mut health = if is_online { WitnessHealth::Healthy } else { WitnessHealth::Lost };
         if is_online && witness.is_some_and(|witness| witness.host.is_none()) {
             return true;
         }
-        if is_online {
-            if self.witness_reach(reports).iter().any(|(_, report)| report.is_confirming()) {
-                return true;
-            }
-            health = limit_health(health, self, reports);
+        if is_online && self.witness_reach(reports).iter().any(|(_, r)| r.is_confirming()) {
+            return true;
         }
 
+        // A witness whose resource has failed is about to lose its vote, but it keeps voting on its
+        // host for as long as quorum depends on it.
+        let host = witness.and_then(|witness| witness.host);
+        let is_working = is_online || host.is_some_and(|host| up.contains(&host.node));
+        let health = limit_health(WitnessHealth::Healthy, self, reports);
+        (is_working && self.can_change_votes(&current, &up, health))
+            || (!is_online && self.can_change_votes(&current, &up, WitnessHealth::Lost))
+    }
+
+    /// Whether a leader that sees a witness of this health would move a vote.
+    fn can_change_votes(
+        &self,
+        current: &Votes,
+        up: &VecSet<NodeId>,
+        health: WitnessHealth,
+    ) -> bool {
         let may_vote = match health {
             WitnessHealth::Healthy => true,
             WitnessHealth::Unknown => current.witness_has_vote(),
             WitnessHealth::Lost => false,
         };
-        let wanted = target_votes(self, &current, &up, may_vote);
-        let Some(change) = next_change(&current, &wanted, &up, may_vote) else { return false };
+        let wanted = target_votes(self, current, up, may_vote);
+        let Some(change) = next_change(current, &wanted, up, may_vote) else { return false };
 
         // Without dynamic quorum, an absent node is owed its vote, but must catch up to get it.
         if matches!(change, Change::Give(Voter::Node(id)) if !up.contains(&id)) {
@@ -152,7 +164,7 @@ impl ClusterState {
 
         // The leader holds back a change that would cost the cluster its quorum.
         let access = if may_vote { WitnessAccess::Owned } else { WitnessAccess::Unreachable };
-        quorum_status(&current.after(change), &up, access) == QuorumStatus::Quorate
+        quorum_status(&current.after(change), up, access) == QuorumStatus::Quorate
     }
 
     /// Whether a node has reported that all of its cables are disconnected. It then does not host

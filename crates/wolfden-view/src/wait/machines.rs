@@ -8,10 +8,13 @@ use serde::{Deserialize, Serialize};
 use wolfden_api::{Guid, Millis, NodeId, Time, names};
 use wolfden_engine::quorum::{self, QuorumStatus, WitnessAccess};
 use wolfden_engine::state::{ClusterState, Node, NodeState, Resource, ResourceState};
-use wolfden_engine::{Engine, MembershipPhase, StateVersion};
+use wolfden_engine::{Engine, MembershipPhase, Reach, ReachCheck, StateVersion};
 
 use super::pending::{NodeActivity, Pending, QuietPeriod, Survey};
 use crate::active_faults::ActiveFaults;
+
+/// A node whose probes still miss the witness this long after a repair has another problem.
+const PROBE_TIMEOUT: Millis = Millis(2 * ReachCheck::IDLE_INTERVAL.0);
 
 /// The machines of a lab or a simulation at one moment.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -155,6 +158,9 @@ impl Machines {
             return pending;
         }
         pending.extend(self.quorum_change(state));
+        if elapsed < PROBE_TIMEOUT && self.has_unnoticed_witness_repair(state, survey) {
+            pending.push(Pending::Votes);
+        }
 
         // The nodes do not monitor every link, so a cut or a repair may never show. The full quiet
         // period is long enough for those that do.
@@ -264,6 +270,20 @@ impl Machines {
                 && !self.can_reach_device(node, resource.id)
         };
         resources.any(will_fail).then_some(NodeActivity::CheckingStorage)
+    }
+
+    /// Whether a member keeps the witness from getting a vote, although its next probe will reach
+    /// the device.
+    fn has_unnoticed_witness_repair(&self, state: &ClusterState, survey: &Survey<'_>) -> bool {
+        let is_online = state.quorum_resource().is_some_and(|w| w.state == ResourceState::Online);
+        if !is_online || state.votes_in_force().witness_has_vote() {
+            return false;
+        }
+        state.witness_reach(survey.reach_reports).iter().any(|(id, report)| {
+            report.reach == Reach::Unconfirmed
+                && report.problem.is_some()
+                && self.can_reach_witness(state, &state.nodes[id])
+        })
     }
 
     /// The names of the networks on which the state lacks a cut, or still shows one.
