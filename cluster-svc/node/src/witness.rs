@@ -36,7 +36,9 @@ use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use wolfden_api::codes::win32;
 use wolfden_api::{Guid, NodeId, Refusal, Time};
 use wolfden_engine::replica::{StoredState, VoterId, Write};
-use wolfden_engine::{DeviceRecord, Event, PeerMessage, WitnessObservation, WitnessRefusal};
+use wolfden_engine::{
+    DeviceRecord, Event, PeerMessage, ProbeFailure, WitnessObservation, WitnessRefusal,
+};
 
 use crate::log::LogWriter;
 use crate::security::resource_encryption::ResourceCipher;
@@ -78,7 +80,7 @@ impl WitnessConfig {
         &self,
         location: &Location,
         voter: VoterId,
-    ) -> Result<WitnessObservation, String> {
+    ) -> Result<WitnessObservation, ProbeFailure> {
         let observation = match location {
             Location::Folder(spec) => {
                 self.folder_device(spec).and_then(|device| device.observe(voter))
@@ -87,7 +89,10 @@ impl WitnessConfig {
                 self.cloud_device(settings).and_then(|device| device.observe(voter))
             }
         };
-        observation.map_err(|error| error.to_string())
+        observation.map_err(|error| ProbeFailure {
+            problem: error.to_string(),
+            is_cut: matches!(error, DeviceError::Unreachable(_)),
+        })
     }
 
     /// Carries out a request of the Cloud Witness type ([`clusres::storage::cloud_reservation`]),

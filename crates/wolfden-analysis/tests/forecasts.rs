@@ -1065,3 +1065,18 @@ fn verdict_is_given_as_soon_as_the_cluster_rests_as_forecast() {
     cluster.play(&["wait 3s"]);
     assert_eq!(cluster.judge(&answer).map(|verdict| verdict.kind), Some(VerdictKind::Held));
 }
+
+/// The witness resource is left failed, and the nodes' latest probes are from before the repair.
+#[test]
+fn witness_counts_as_soon_as_its_path_is_restored() {
+    let mut cluster = Cluster::new(
+        "nodes 2\ndisk Q\nquorum node and disk Q\ngroup Web on n1\nresource App in Web\n",
+        "cut witness\nuntil settled",
+    );
+    assert_eq!(cluster.ask("kill n2").quorum, QuorumForecast::Lost);
+
+    cluster.play(&["restore witness"]);
+    let answer = cluster.ask("kill n2");
+    assert_eq!(answer.quorum, QuorumForecast::Kept);
+    assert!(!answer.assumed.concat().contains("is unavailable"), "{:?}", answer.assumed);
+}

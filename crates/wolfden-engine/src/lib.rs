@@ -60,4 +60,6 @@ pub use notice::{
     ArbitrationStep, Change, Component, Notice, NoticePosition, ProcessState, Subject,
 };
 pub use topology::{StateVersion, Topology};
-pub use witness::reach::{Reach, ReachCheck, ReachReport, ReachReports, WitnessObservation};
+pub use witness::reach::{
+    ProbeFailure, Reach, ReachCheck, ReachReport, ReachReports, WitnessObservation,
+};

@@ -8,10 +8,10 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD as BASE64;
 use serde::{Deserialize, Serialize};
 use wolfden_api::codes::win32;
-use wolfden_api::{Guid, Refusal, Time};
+use wolfden_api::{Guid, NodeId, Refusal, Time};
 use wolfden_engine::replica::{EntryBody, LogEntry, StoredState};
 use wolfden_engine::state::{ClusterState, NodeState, ResourceState};
-use wolfden_engine::{Change, Lineage, Notice, StateVersion};
+use wolfden_engine::{Change, Lineage, Notice, ReachReport, ReachReports, StateVersion};
 
 use crate::ViewContext;
 use crate::active_faults::ActiveFaults;
@@ -62,8 +62,8 @@ pub struct Conditions {
     pub cannot_form: Vec<String>,
     #[cfg_attr(feature = "schema", schema(value_type = crate::active_faults::ActiveFaultsSchema))]
     pub faults: ActiveFaults,
-    /// The latest probes of all members have found no problem with the witness's device, even if
-    /// its resource has failed.
+    /// The latest probes of all members have found no problem with the witness's device, apart from
+    /// injected cuts. Its resource may have failed nevertheless.
     pub is_witness_reachable: bool,
     /// The nodes that have seen the writes of the witness's current host. They need not reach the
     /// device now.
@@ -287,13 +287,8 @@ impl Conditions {
             }
         }
 
-        // Any member may have to arbitrate, whatever its weight.
-        let witness = state.quorum.witness.as_ref().map(|witness| witness.voter);
-        let members = state.up_nodes();
-        let with_problem = local.reach_reports.iter().filter(|(id, report)| {
-            members.contains(id) && Some(report.voter) == witness && report.problem.is_some()
-        });
-        faults.storage = with_problem.map(|(id, _)| state.node_name(*id)).collect();
+        let problems = witness_problems(state, &local.reach_reports);
+        faults.storage = problems.map(|(id, _)| state.node_name(*id)).collect();
 
         Conditions {
             source: ConditionSource::Nodes,
@@ -301,7 +296,7 @@ impl Conditions {
             lacks_quorum: !local.quorate,
             is_at_rest: Survey::from(context).is_at_rest(),
             silent: all().filter(|name| is_member(name) && !reports.contains_key(name)).collect(),
-            is_witness_reachable: witness.is_some() && faults.storage.is_empty(),
+            is_witness_reachable: is_witness_reachable(state, &local.reach_reports),
             witness_confirmed_by: state
                 .nodes_confirming_witness(&local.reach_reports)
                 .map(|id| state.node_name(id))
@@ -384,6 +379,25 @@ impl Conditions {
         format!("{:?}", (faults, &self.sites, &self.site_links)).hash(&mut hasher);
         format!("{:016x}", hasher.finish())
     }
+}
+
+/// See [`Conditions::is_witness_reachable`]. The cuts are copied as they are now, whereas a probe may
+/// be from before a repair.
+#[must_use]
+pub fn is_witness_reachable(state: &ClusterState, reports: &ReachReports) -> bool {
+    state.quorum.witness.is_some() && witness_problems(state, reports).all(|(_, r)| r.is_cut)
+}
+
+/// The members' reports that name a problem with the witness. Any member may have to arbitrate,
+/// whatever its weight.
+fn witness_problems<'a>(
+    state: &'a ClusterState,
+    reports: &'a ReachReports,
+) -> impl Iterator<Item = (&'a NodeId, &'a ReachReport)> {
+    let witness = state.quorum.witness.as_ref().map(|witness| witness.voter);
+    reports.iter().filter(move |(id, report)| {
+        state.up_nodes().contains(id) && Some(report.voter) == witness && report.problem.is_some()
+    })
 }
 
 /// The last entry of `store` that is known to be committed. A node hears of a commit only after it

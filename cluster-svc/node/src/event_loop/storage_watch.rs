@@ -11,7 +11,8 @@ use tokio::sync::mpsc;
 use wolfden_api::{Level, NodeId};
 use wolfden_engine::replica::VoterId;
 use wolfden_engine::{
-    Component, Event, Notice, ReachCheck, ReachReport, ReachReports, WitnessObservation,
+    Component, Event, Notice, ProbeFailure, ReachCheck, ReachReport, ReachReports,
+    WitnessObservation,
 };
 
 use super::shared_volumes::VolumeRename;
@@ -31,7 +32,7 @@ pub enum StorageReport {
         voter: VoterId,
         /// The witness's host before the probe began. A witness that has a host must have a store.
         host: Option<NodeId>,
-        observation: Result<WitnessObservation, String>,
+        observation: Result<WitnessObservation, ProbeFailure>,
     },
     /// The mount points of shared volumes have been updated.
     Volumes { is_cut: bool, error: Option<String>, renames: Vec<VolumeRename> },
@@ -199,7 +200,7 @@ impl Node {
         &mut self,
         voter: VoterId,
         host: Option<NodeId>,
-        observation: Result<WitnessObservation, String>,
+        observation: Result<WitnessObservation, ProbeFailure>,
     ) {
         let Some(watch) =
             self.storage.witness.as_mut().filter(|watch| watch.check.report().voter == voter)

@@ -54,6 +54,8 @@ pub struct ReachReport {
     pub reach: Reach,
     /// Why the node cannot use the witness at present.
     pub problem: Option<String>,
+    /// The problem is that a lab or the simulator has cut the path to the device.
+    pub is_cut: bool,
 }
 
 impl ReachReport {
@@ -73,6 +75,14 @@ pub enum WitnessObservation {
     Store { host_heartbeat: Option<DeviceRecord> },
 }
 
+/// Why a probe has not seen the device.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ProbeFailure {
+    pub problem: String,
+    /// See [`ReachReport::is_cut`].
+    pub is_cut: bool,
+}
+
 /// Turns a node's probes of one witness into its report.
 #[derive(Clone, Debug)]
 pub struct ReachCheck {
@@ -90,16 +100,23 @@ impl ReachCheck {
     /// The check of a witness that has not been probed yet.
     #[must_use]
     pub fn new(voter: VoterId) -> ReachCheck {
-        let report = ReachReport { voter, host: None, reach: Reach::Unconfirmed, problem: None };
+        let report = ReachReport {
+            voter,
+            host: None,
+            reach: Reach::Unconfirmed,
+            problem: None,
+            is_cut: false,
+        };
         ReachCheck { report, heartbeat: None, unconfirmed_probes: 0 }
     }
 
     /// For a copy of a running cluster: the check of a node that has confirmed this host.
     #[must_use]
     pub fn confirmed(voter: VoterId, host: NodeId) -> ReachCheck {
-        let report =
-            ReachReport { voter, host: Some(host), reach: Reach::Confirmed, problem: None };
-        ReachCheck { report, ..ReachCheck::new(voter) }
+        let mut check = ReachCheck::new(voter);
+        check.report.host = Some(host);
+        check.report.reach = Reach::Confirmed;
+        check
     }
 
     #[must_use]
@@ -110,6 +127,7 @@ impl ReachCheck {
     /// Reports a problem until the next probe has finished.
     pub fn record_problem(&mut self, problem: String) {
         self.report.problem = Some(problem);
+        self.report.is_cut = false;
     }
 
     /// When to probe again, if that is sooner than [`ReachCheck::IDLE_INTERVAL`].
@@ -126,7 +144,7 @@ impl ReachCheck {
         &mut self,
         host: Option<NodeId>,
         is_quorate: bool,
-        observation: Result<WitnessObservation, String>,
+        observation: Result<WitnessObservation, ProbeFailure>,
     ) {
         let report = &mut self.report;
         let was_hosted = host.is_some() && is_quorate;
@@ -139,8 +157,9 @@ impl ReachCheck {
         self.unconfirmed_probes =
             if was_hosted { self.unconfirmed_probes.saturating_add(1) } else { 0 };
 
+        report.is_cut = observation.as_ref().is_err_and(|failure| failure.is_cut);
         report.problem = match observation {
-            Err(problem) => Some(problem),
+            Err(failure) => Some(failure.problem),
             Ok(WitnessObservation::NoStore) if was_hosted => {
                 if report.reach == Reach::Unconfirmed {
                     report.reach = Reach::OtherDevice;
@@ -177,7 +196,8 @@ impl ClusterState {
         let voter = witness.voter;
         let host = witness.host.map(|host| host.node);
         let with_report = |(id, reach, problem): (NodeId, Reach, Option<&String>)| {
-            (id, ReachReport { voter, host, reach, problem: problem.cloned() })
+            let is_cut = problem.is_some() && reports[&id].is_cut;
+            (id, ReachReport { voter, host, reach, problem: problem.cloned(), is_cut })
         };
         self.reach_of_voters(reports).map(with_report).collect()
     }
@@ -239,7 +259,7 @@ mod tests {
 
     use super::*;
 
-    fn heartbeat(stamp: u64) -> Result<WitnessObservation, String> {
+    fn heartbeat(stamp: u64) -> Result<WitnessObservation, ProbeFailure> {
         let record = DeviceRecord {
             node: NodeId(1),
             voter: VoterId(1),
@@ -251,7 +271,7 @@ mod tests {
     }
 
     fn after(
-        observations: impl IntoIterator<Item = (Option<u32>, Result<WitnessObservation, String>)>,
+        observations: impl IntoIterator<Item = (Option<u32>, Result<WitnessObservation, ProbeFailure>)>,
     ) -> (Reach, Option<String>) {
         let mut check = ReachCheck::new(VoterId(9));
         observations
@@ -275,8 +295,8 @@ mod tests {
             after([nothing(Some(1)), (Some(1), heartbeat(5)), (Some(1), heartbeat(6))]),
             (Reach::Confirmed, None)
         );
-        let cut =
-            [(Some(1), heartbeat(5)), (Some(1), heartbeat(6)), (Some(1), Err("cut".to_owned()))];
+        let failure = ProbeFailure { problem: "cut".to_owned(), is_cut: true };
+        let cut = [(Some(1), heartbeat(5)), (Some(1), heartbeat(6)), (Some(1), Err(failure))];
         assert_eq!(after(cut), (Reach::Confirmed, Some("cut".to_owned())));
         let moved = [
             (Some(1), heartbeat(5)),

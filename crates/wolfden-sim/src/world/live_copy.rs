@@ -16,7 +16,7 @@ use wolfden_engine::state::{ClusterState, NodeState, Resource, ResourceState};
 use wolfden_engine::{DeviceRecord, Engine, Event};
 use wolfden_view::lab::SiteView;
 use wolfden_view::simulation::{
-    ConditionSource, Conditions, NodeStore, decode_state, measure_calls,
+    ConditionSource, Conditions, NodeStore, decode_state, is_witness_reachable, measure_calls,
 };
 use wolfden_view::trace::EntryPointFault;
 
@@ -100,7 +100,6 @@ impl World {
         }
 
         let confirming = self.nodes_confirming_witness();
-        let witness = state.quorum_resource();
         let mut conditions = Conditions {
             source: ConditionSource::Lab,
             time: self.now.0,
@@ -108,9 +107,7 @@ impl World {
             is_at_rest: survey.is_at_rest(),
             running: names(&Machine::is_responsive),
             faults: self.named_faults(),
-            is_witness_reachable: witness.is_some_and(|witness| {
-                state.up_nodes().iter().all(|node| self.can_reach_device(*node, witness.id))
-            }),
+            is_witness_reachable: is_witness_reachable(state, survey.reach_reports),
             witness_confirmed_by: names(&|machine| confirming.contains(&machine.id)),
             sites: self.site_views(),
             resources,
@@ -439,7 +436,7 @@ fn without_requests(mut state: ClusterState) -> ClusterState {
 
 /// The kind of device that a resource reserves before it is online.
 pub fn device_kind(resource: &Resource) -> Option<Witness> {
-    built_in_types::find(&resource.config.type_name)?.class.witness()
+    resource.config.class.witness()
 }
 
 /// The quorum resource, if its type is not built in.

@@ -2,7 +2,9 @@
 //! does (docs/internals/witness.md, "The same witness for all").
 
 use wolfden_api::{Millis, NodeId, Time};
-use wolfden_engine::{Event, ReachCheck, ReachReport, ReachReports, WitnessObservation};
+use wolfden_engine::{
+    Event, ProbeFailure, ReachCheck, ReachReport, ReachReports, WitnessObservation,
+};
 
 use super::World;
 use super::events::SimEvent;
@@ -97,20 +99,22 @@ impl World {
     }
 
     /// What a node finds where its own state says that the witness is.
-    fn observe_witness(&self, node: NodeId) -> Result<WitnessObservation, String> {
+    fn observe_witness(&self, node: NodeId) -> Result<WitnessObservation, ProbeFailure> {
         let witness = self.state_of(node).and_then(|state| state.quorum.witness.as_ref());
         let device = witness.and_then(|witness| self.devices.get(&witness.resource));
         let (Some(witness), Some(device)) = (witness, device) else {
             return Ok(WitnessObservation::NoStore);
         };
         if !self.can_reach_device(node, witness.resource) {
-            return Err("the quorum device cannot be reached".to_owned());
+            let problem = "the quorum device cannot be reached".to_owned();
+            return Err(ProbeFailure { problem, is_cut: true });
         }
 
         let lineage = self.machines[&node].lineage;
         match device.folders.iter().find(|(location, _)| *location == witness.location) {
             Some((_, folder)) if lineage < folder.lineage => {
-                Err("a cluster in which quorum was forced later has used the witness".to_owned())
+                let problem = "a cluster in which quorum was forced later has used the witness";
+                Err(ProbeFailure { problem: problem.to_owned(), is_cut: false })
             }
             Some((_, folder)) if folder.stores.contains_key(&(lineage, witness.voter)) => {
                 let host_heartbeat = folder.newest_heartbeat();

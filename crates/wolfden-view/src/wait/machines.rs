@@ -8,13 +8,10 @@ use serde::{Deserialize, Serialize};
 use wolfden_api::{Guid, Millis, NodeId, Time, names};
 use wolfden_engine::quorum::{self, QuorumStatus, WitnessAccess};
 use wolfden_engine::state::{ClusterState, Node, NodeState, Resource, ResourceState};
-use wolfden_engine::{Engine, MembershipPhase, Reach, ReachCheck, StateVersion};
+use wolfden_engine::{Engine, MembershipPhase, ReachReports, StateVersion};
 
 use super::pending::{NodeActivity, Pending, QuietPeriod, Survey};
 use crate::active_faults::ActiveFaults;
-
-/// A node whose probes still miss the witness this long after a repair has another problem.
-const PROBE_TIMEOUT: Millis = Millis(2 * ReachCheck::IDLE_INTERVAL.0);
 
 /// The machines of a lab or a simulation at one moment.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -146,7 +143,8 @@ impl Machines {
             let activity = self
                 .local_activity(machine, survey, period)
                 .or_else(|| self.membership_activity(current_state?, machine, period))
-                .or_else(|| self.storage_activity(current_state?, machine));
+                .or_else(|| self.storage_activity(current_state?, machine))
+                .or_else(|| self.witness_activity(current_state?, machine, survey.reach_reports));
             if let Some(activity) = activity {
                 pending.push(Pending::Node { name: machine.name.clone(), activity });
             }
@@ -158,9 +156,6 @@ impl Machines {
             return pending;
         }
         pending.extend(self.quorum_change(state));
-        if elapsed < PROBE_TIMEOUT && self.has_unnoticed_witness_repair(state, survey) {
-            pending.push(Pending::Votes);
-        }
 
         // The nodes do not monitor every link, so a cut or a repair may never show. The full quiet
         // period is long enough for those that do.
@@ -272,18 +267,18 @@ impl Machines {
         resources.any(will_fail).then_some(NodeActivity::CheckingStorage)
     }
 
-    /// Whether a member keeps the witness from getting a vote, although its next probe will reach
-    /// the device.
-    fn has_unnoticed_witness_repair(&self, state: &ClusterState, survey: &Survey<'_>) -> bool {
-        let is_online = state.quorum_resource().is_some_and(|w| w.state == ResourceState::Online);
-        if !is_online || state.votes_in_force().witness_has_vote() {
-            return false;
-        }
-        state.witness_reach(survey.reach_reports).iter().any(|(id, report)| {
-            report.reach == Reach::Unconfirmed
-                && report.problem.is_some()
-                && self.can_reach_witness(state, &state.nodes[id])
-        })
+    /// Whether a member's latest probe of the witness was made before its path was restored.
+    fn witness_activity(
+        &self,
+        state: &ClusterState,
+        machine: &Machine,
+        reports: &ReachReports,
+    ) -> Option<NodeActivity> {
+        let node = state.find_node(&machine.name).filter(|node| node.state == NodeState::Up)?;
+        let witness = state.quorum.witness.as_ref()?;
+        let report = reports.get(&node.id).filter(|report| report.voter == witness.voter)?;
+        let is_outdated = report.is_cut && self.can_reach_device(node, witness.resource);
+        is_outdated.then_some(NodeActivity::CheckingStorage)
     }
 
     /// The names of the networks on which the state lacks a cut, or still shows one.
