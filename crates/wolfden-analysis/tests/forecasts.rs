@@ -7,6 +7,7 @@ use wolfden_analysis::forecast::{
     self, ClusterCopy, Forecast, ForecastError, Question, QuorumForecast, TimeSource, VerdictKind,
 };
 use wolfden_analysis::sweep::Source;
+use wolfden_api::NodeId;
 use wolfden_sim::scenario::{self, SimRunner};
 use wolfden_sim::{Replicas, World};
 use wolfden_view::simulation::Conditions;
@@ -1079,4 +1080,19 @@ fn witness_counts_as_soon_as_its_path_is_restored() {
     let answer = cluster.ask("kill n2");
     assert_eq!(answer.quorum, QuorumForecast::Kept);
     assert!(!answer.assumed.concat().contains("is unavailable"), "{:?}", answer.assumed);
+}
+
+/// Taking n2's vote would leave the cluster depending on n1, which responds but is no member. The
+/// copies have different leaders.
+#[test]
+fn last_member_keeps_its_vote_beside_a_quarantined_node() {
+    let cluster = Cluster::new(
+        "nodes 2\nshare W\nquorum node and share W\ngroup Web on n2\nresource App in Web\n",
+        "set QuarantineThreshold 1\nkill n1\nuntil settled\nset NodeWeight 0 of n2\nstart n1",
+    );
+    for seed in 1..=2 {
+        let copy = cluster.copy().world(seed);
+        let votes = copy.quorate_state().expect("there is quorum").votes_in_force();
+        assert!(votes.has_vote(NodeId(2)), "seed {seed}");
+    }
 }

@@ -95,8 +95,14 @@ impl VoterChanges {
         let moved = voters.difference(current).chain(current.difference(&voters)).count();
         assert!(moved <= 1, "old and new majorities overlap only if one vote moves at a time");
 
+        // A quarantined node responds too, but the members must not come to depend on it.
+        let is_grant = matches!(change, VoterChange::Promote(_));
+        let is_down = |voter: VoterId| {
+            cx.state().nodes.values().any(|n| n.voter == voter && n.state == NodeState::Down)
+        };
         let has_responded = |voter: &&VoterId| {
-            leading.matched(**voter).is_some_and(|matched| matched >= since)
+            (is_grant || !is_down(**voter))
+                && leading.matched(**voter).is_some_and(|matched| matched >= since)
                 && contact
                     .voter_acked(**voter)
                     .is_some_and(|at| cx.now().since(at).0 < cx.detection_time().0 / 2)
