@@ -338,3 +338,23 @@ proptest! {
         }
     }
 }
+
+/// Until it calls exec, a child has a copy of every descriptor, and with it any lock.
+#[test]
+fn store_can_be_reopened_while_other_threads_start_programs() {
+    let folder = temp_dir();
+    let is_done = std::sync::atomic::AtomicBool::new(false);
+    let result = std::thread::scope(|scope| {
+        for _ in 0..4 {
+            scope.spawn(|| {
+                while !is_done.load(std::sync::atomic::Ordering::Relaxed) {
+                    std::process::Command::new("true").status().expect("runs");
+                }
+            });
+        }
+        let result = (0..60).try_for_each(|_| Db::open(folder.path()).map(drop));
+        is_done.store(true, std::sync::atomic::Ordering::Relaxed);
+        result
+    });
+    assert_eq!(result, Ok(()));
+}

@@ -390,10 +390,12 @@ impl Drop for Inner {
         let _ = catch_unwind(AssertUnwindSafe(|| drop(sled)));
 
         // Background work of sled may hold its file, and with it the lock, a moment longer. Wait
-        // until the lock is free, so that the store can be reopened at once. Our own lock is
-        // released with our handle.
+        // until the lock is free, so that the store can be reopened at once.
         for _ in 0..CLOSE_WAIT_MS {
             if self.file.try_lock().is_ok() {
+                // Closing our handle would not do. If another thread is starting a program, the
+                // child has a copy of the handle, and with it the lock, until it calls exec.
+                let _ = self.file.unlock();
                 break;
             }
             std::thread::sleep(Duration::from_millis(1));
