@@ -292,7 +292,9 @@ pub fn run_with<R: Runner>(
     report.diff = expected.and_then(|expected| golden::diff(&expected, &report.log));
     if report.diff.is_some() {
         let line = script_text.lines().count() + 1;
-        report.failures.push(Failure::at(line, "the log differs from the expected log".to_owned()));
+        let text = "the log differs from the expected log; if that is intended, or comes from an \
+            upgrade, record it with `cluster scenario run --update`";
+        report.failures.push(Failure::at(line, text.to_owned()));
         report.verdict = Verdict::Failed;
     }
     report

@@ -3,7 +3,7 @@
   <testsuite name="scenarios" tests="3" failures="1" errors="1">
     <testcase name="small" classname="scenarios" file="stories/small.scenario">
       <failure message="line 10: expect App Failed: App is Online on n2">line 10: expect App Failed: App is Online on n2
-line 11: the log differs from the expected log
+line 11: the log differs from the expected log; if that is intended, or comes from an upgrade, record it with `cluster scenario run --update`
   +0.000    &gt; kill n1
 - +0.000    something else
 + +1.020    RGP    1135  Cluster node &apos;n1&apos; was removed from the active failover cluster membership.
