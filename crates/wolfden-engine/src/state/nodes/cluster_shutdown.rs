@@ -232,16 +232,17 @@ impl ClusterState {
         &mut self,
         effects: &mut Effects,
     ) {
+        // The quorum resource alone does start on a paused node.
+        let is_held_up = |resource: &&Resource| !self.is_quorum_resource(resource.id);
         let is_stranded = |group: &&Group| {
             let owner = self.nodes.get(&group.owner);
+            let held_up = || self.resources_of(group.id).filter(is_held_up);
             owner.is_some_and(|n| n.state == NodeState::Up && n.paused && !n.leaving)
                 && group.moving.is_none()
                 && !group.held
                 && !self.is_held_by_cold_start(group.id)
-                && self
-                    .resources_of(group.id)
-                    .all(|r| !r.state.is_active() && r.state != ResourceState::Failed)
-                && self.resources_of(group.id).any(|r| self.is_wanted(r))
+                && held_up().all(|r| !r.state.is_active() && r.state != ResourceState::Failed)
+                && held_up().any(|r| self.is_wanted(r))
         };
         let stranded =
             self.in_placement_order(self.groups.values().filter(is_stranded).map(|g| g.id));
