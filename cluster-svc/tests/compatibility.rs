@@ -1,4 +1,4 @@
-//! A format changes only together with its version, and other versions are refused.
+//! The recorded layouts are those of the types, and unknown formats are refused.
 
 mod formats;
 mod handshake;

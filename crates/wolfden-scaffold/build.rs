@@ -26,7 +26,7 @@ const ROOT_CRATES: [&str; 5] = [
 /// The tables of a crate's manifest that serve only its own development.
 const EXCLUDED_TABLES: [&str; 5] = ["dev-dependencies", "test", "example", "bench", "lints"];
 const EXCLUDED_NAMES: [&str; 5] = ["tests", "tests.rs", "examples", "benches", "target"];
-const SOURCE_EXTENSIONS: [&str; 5] = [".rs", ".c", ".h", ".css", ".csv"];
+const SOURCE_EXTENSIONS: [&str; 6] = [".rs", ".c", ".h", ".css", ".csv", ".json"];
 const DIGEST_BYTES: usize = 8;
 
 struct Bundle {

@@ -154,7 +154,7 @@ fn silent_connections_lock_nobody_out_and_are_closed_at_every_port() {
 /// Asks for a clusapi connection. Returns it, or else the head of the refusal.
 fn upgrade(address: SocketAddr, token: &str) -> Result<TcpStream, String> {
     let mut stream = connect(address);
-    let (path, protocol) = (rpc::PATH, rpc::UPGRADE);
+    let (path, protocol) = (rpc::PATH, rpc::mark());
     let request = format!(
         "GET {path} HTTP/1.1\r\nhost: {address}\r\nauthorization: Bearer {token}\r\n\
          connection: upgrade\r\nupgrade: {protocol}\r\n\r\n"

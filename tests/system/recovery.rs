@@ -3,6 +3,7 @@
 mod copied_lab;
 mod damaged_nodes;
 mod detached_daemons;
+mod earlier_releases;
 mod failover;
 mod hundred_resources;
 mod lab_restart;

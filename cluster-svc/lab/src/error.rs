@@ -4,6 +4,8 @@ use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use wolfden_api::Refusal;
+use wolfden_api::codes::win32;
 use wolfden_engine::LayoutError;
 use wolfden_node::net::join::NodeNameError;
 use wolfden_node::store::fork_cluster::ForkError;
@@ -83,6 +85,8 @@ pub enum LabError {
     UnknownNode { name: String, nodes: Vec<String> },
     #[error("{path}: {error}; specify another folder with --dir")]
     Directory { path: PathBuf, error: io::Error },
+    #[error("{path} is damaged ({error}); restore the file, or delete it to go on without it")]
+    DamagedFile { path: PathBuf, error: serde_json::Error },
     #[error("{path} was not deleted: {error}")]
     NotDeleted { path: PathBuf, error: io::Error },
     /// The folder is a copy of a lab that is still there.
@@ -119,6 +123,13 @@ pub enum LabError {
     RestClient(#[from] wolfden_client::rest::Error),
     #[error("the lab cannot install signal handlers: {0}")]
     Signals(io::Error),
+}
+
+impl LabError {
+    /// For a request that needs a file of the lab which cannot be read or written.
+    pub(crate) fn into_refusal(self) -> Refusal {
+        Refusal::new(win32::ERROR_ACCESS_DENIED, self.to_string())
+    }
 }
 
 /// Why a new node cannot have a name.

@@ -3,6 +3,7 @@
 //! | Module | Responsibility |
 //! |---|---|
 //! | `copy_detection` | recognises a folder that is a copy of another lab's |
+//! | `json_file` | reads a file, and never takes a damaged one for a missing one |
 //! | `layout` | which nodes are on which network |
 //! | `lab_dir` | one lab at a time in a folder |
 //! | `node_list` | the names and numbers of the nodes |
@@ -15,6 +16,7 @@
 pub(crate) mod addresses;
 pub(crate) mod client_file;
 pub(crate) mod copy_detection;
+pub(crate) mod json_file;
 pub(crate) mod lab_dir;
 pub(crate) mod layout;
 pub(crate) mod node_list;
@@ -28,7 +30,7 @@ use wolfden_node::security::certificate_authority;
 use crate::{banner, detach};
 
 /// What a lab makes in its folder, beside the folders of its nodes.
-pub(crate) const OWN_ENTRIES: [&str; 17] = [
+pub(crate) const OWN_ENTRIES: [&str; 20] = [
     "shared",
     banner::REDIRECT_PAGE,
     certificate_authority::FILE_NAME,
@@ -39,6 +41,9 @@ pub(crate) const OWN_ENTRIES: [&str; 17] = [
     NODE_LIST_FILE,
     STARTING_FILE,
     SOURCE_FILE,
+    UNRECORDED_SOURCE_FILE,
+    UPGRADE_FILE,
+    PORTS_FILE,
     INCOMPLETE_FILE,
     RESET_FILE,
     DISCARDED_FOLDER,
@@ -55,6 +60,15 @@ pub(crate) const STARTING_FILE: &str = "start.toml";
 
 /// Which of the user's files the lab belongs to.
 const SOURCE_FILE: &str = "source.json";
+
+/// This file exists while a lab from before format 19 does not know which file it was made from.
+const UNRECORDED_SOURCE_FILE: &str = "source.unrecorded";
+
+/// This file exists until the user has been told of an upgrade.
+pub(crate) const UPGRADE_FILE: &str = "upgrade.unreported";
+
+/// What format 12 had in place of [`REFERENCES_FILE`].
+pub(crate) const PORTS_FILE: &str = "ports.json";
 
 /// This file exists until the starting document has been applied.
 const INCOMPLETE_FILE: &str = "start.incomplete";

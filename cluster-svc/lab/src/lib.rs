@@ -20,6 +20,7 @@
 //! |---|---|
 //! | `routes` | the lab's own HTTP server |
 //! | `reset` | prepares the lab for the next class |
+//! | `upgrade` | converts the files of an earlier release |
 //! | `samples`, `client` | the demo's servers, and the client that the dashboard shows |
 //! | `documents` | applies and exports configuration documents |
 //! | `faults` | injects a fault into nodes, links, sites or storage |
@@ -51,6 +52,7 @@ mod reset;
 mod routes;
 mod samples;
 mod state;
+mod upgrade;
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::process::ExitCode;
@@ -226,7 +228,7 @@ async fn print_banner(lab: &RunningLab) -> Result<(), LabError> {
     let LabOptions {
         open_browser, profile, third_party_clients, cluster_name, is_detached, ..
     } = &lab.state.options;
-    let is_updated = update::is_due(&lab.state);
+    let is_updated = update::is_due(&lab.state)?;
     let update = update_lab(lab).await;
     let reports_roles = lab.is_new || (is_updated && !health::quorate_apis(&lab.state).is_empty());
     if is_updated && reports_roles && update.is_ok() && lab.state.options.wait.is_none() {
@@ -239,7 +241,8 @@ async fn print_banner(lab: &RunningLab) -> Result<(), LabError> {
         Err(error) => Some(error.to_string()),
     };
 
-    let mut remarks: Vec<String> = update.unwrap_or_default().lines().map(str::to_owned).collect();
+    let mut remarks = upgrade::take_report(&lab.state).await;
+    remarks.extend(update.unwrap_or_default().lines().map(str::to_owned));
     let is_demo = samples::is_demo(&lab.state);
     if is_demo {
         remarks.extend(samples::start_client(&lab.state, &lab.client).await);
@@ -349,7 +352,7 @@ async fn update_lab(lab: &RunningLab) -> Result<String, UpdateError> {
         return update::run(&state, is_new).await;
     }
 
-    let report = if update::is_due(&state) {
+    let report = if update::is_due(&state)? {
         "The lab updates its settings and starts its roles once it has quorum."
     } else {
         ""
@@ -380,6 +383,7 @@ impl RunningLab {
     /// [`LabError`].
     pub async fn new(options: LabOptions) -> Result<RunningLab, LabError> {
         let folder = LabDir::acquire(options.dir.as_deref()).await?;
+        upgrade::convert_files(&folder.path)?;
         if let Some(message) = copy_detection::fork_if_copied(&folder.path, options.as_copy)? {
             print_line!("{message}");
         }
@@ -432,7 +436,7 @@ impl RunningLab {
             .map_err(|error| LabError::Directory { path: state.directory.clone(), error })?;
 
         // A new cluster is configured before its roles exist.
-        let must_hold = !self.is_new && update::is_due(state);
+        let must_hold = update::is_due(state)? && !self.is_new;
         let hold = if must_hold { update::hold_roles } else { update::remove_hold };
         hold(&state.directory)
             .map_err(|error| LabError::Directory { path: state.directory.clone(), error })?;

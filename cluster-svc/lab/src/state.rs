@@ -21,7 +21,7 @@ use wolfden_api::codes::win32;
 use wolfden_api::{Level, Refusal, names};
 use wolfden_client::discovery::LabRecord;
 use wolfden_client::rest;
-use wolfden_config::{DEFAULT_CLUSTER_NAME, Document};
+use wolfden_config::{ClientCommand, DEFAULT_CLUSTER_NAME, Document};
 use wolfden_engine::{Change, Component, NetworkLayout, Notice, ProcessState, Subject, Topology};
 use wolfden_history::{Cuts, Fact, Process};
 use wolfden_node::arbitration_record::ArbitrationEvent;
@@ -41,7 +41,8 @@ use crate::folder::addresses::Addresses;
 use crate::folder::lab_dir::{LabDir, has_node};
 use crate::folder::node_list::NodeRecord;
 use crate::folder::source_file::SourceFile;
-use crate::folder::{layout, node_list, spare_disks, starting_document};
+use crate::folder::stated_sites::StatedSites;
+use crate::folder::{client_file, layout, node_list, spare_disks, starting_document};
 use crate::options::LabOptions;
 use crate::state::node::{
     Device, Health, LabNode, LinkDelivery, LogVersion, ServiceProcess, to_pid,
@@ -129,6 +130,8 @@ pub(crate) struct MutableState {
     pub(crate) is_stopping: bool,
     /// The name that the nodes last reported.
     pub(crate) cluster_name: String,
+    /// The `[client]` table of the latest document that had one.
+    pub(crate) client_command: Option<ClientCommand>,
     /// The index of the cluster's log at which the members were last compared with the cluster's
     /// nodes.
     pub(crate) compared_index: u64,
@@ -262,7 +265,7 @@ impl LabState {
         };
 
         let source = options.file.as_ref().map(|file| file.source.clone());
-        let project = source.or_else(|| SourceFile::load(&folder.path));
+        let project = source.or(SourceFile::load(&folder.path)?);
         let project = project.and_then(|source| source.path.parent().map(Path::to_owned));
         let program_path = project.into_iter().chain(std::env::current_dir());
         let program_path = std::env::join_paths(program_path).unwrap_or_default();
@@ -275,7 +278,11 @@ impl LabState {
 
         let cluster_name =
             document.cluster.name.as_deref().unwrap_or(DEFAULT_CLUSTER_NAME).to_owned();
-        let mut state = MutableState { next_event: 1, cluster_name, ..MutableState::default() };
+        // A damaged file must stop the lab before it starts a node.
+        StatedSites::load(&folder.path)?;
+        let client_command = client_file::load(&folder.path)?;
+        let mut state =
+            MutableState { next_event: 1, cluster_name, client_command, ..MutableState::default() };
         for record in records {
             let node = LabNode::new(&folder.path, &record);
             // A cut storage path outlives the lab that has cut it.

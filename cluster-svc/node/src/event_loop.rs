@@ -278,12 +278,10 @@ impl Node {
         self.parts.peers.close().await;
         self.parts.log.info("CS", "the Cluster service has stopped".into());
 
-        // A node that rejoins is about to replace its store, and one that has applied nothing has
-        // no registry.
-        if self.rejoin_request.is_none() && self.parts.engine.state().applied > 0 {
-            self.parts.store.export_registry(self.parts.engine.snapshot());
-        }
-        self.parts.store.close();
+        // A node that rejoins is about to replace its store.
+        let is_rejoining = self.rejoin_request.is_some();
+        let snapshot = if is_rejoining { None } else { self.parts.engine.final_snapshot() };
+        self.parts.store.close(snapshot);
 
         if let Some(reason) = self.stop_reason {
             return Err(NodeError::StoppedByEngine { reason });
@@ -458,6 +456,7 @@ impl Node {
             }
             Input::Libraries(reply) => self.parts.monitors.send_versions(reply),
             Input::ReloadLibrary(dll_name) => self.parts.monitors.reload_library(&dll_name),
+            Input::ClientWarning(text) => self.parts.log.warning("API", text),
             // The requester may have gone away.
             Input::Faults { change, reply } => drop(reply.send(self.change_faults(change))),
             Input::NextSecret { next, reply } => self.accept_next_secret(next, reply),

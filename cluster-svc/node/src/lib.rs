@@ -14,14 +14,14 @@
 //! | `wine` | monitors that are Windows programs, for Windows resource DLLs |
 //! | `witness` | the witness's store on the quorum device, while this node hosts the witness |
 //! | `net` | connections between nodes, their handshake and wire format, and joining |
-//! | `store` | the node's folder, journal and identity; replaces, forces and repairs a store |
+//! | `store` | the node's folder, journal and identity; replaces, forces, repairs and upgrades a store |
 //! | `fencing`, `watchdog`, `process_files` | find and kill the node's processes |
 //! | `security` | the cluster secret, certificates, TLS, tokens and encryption for libraries |
 //! | `arbitration_record` | reports Arbitrate and Release to a lab's observer |
 //! | `blob` | the client of the Azure Blob protocol, for the Cloud Witness |
 //! | `shared_storage`, `durable_file` | access to files |
 //! | `log` | cluster.log, recent notices and load statistics |
-//! | `clock`, `format`, `inbox` | the clock, the format version, and queues to the node's task |
+//! | `clock`, `inbox` | the clock, and queues to the node's task |
 //!
 //! Clients (the API) see a [`NodeHandle`] and nothing else.
 #![forbid(unsafe_code)]
@@ -34,7 +34,6 @@ pub mod clock;
 pub mod durable_file;
 pub mod event_loop;
 pub mod fencing;
-pub mod format;
 mod inbox;
 pub mod lab_endpoints;
 pub mod library_file;
@@ -53,4 +52,4 @@ mod witness;
 
 pub use event_loop::node_handle::{NodeHandle, NodeMetadata, NodeStoppedError};
 pub use net::peers::{LinkFaults, PeerStatus};
-pub use witness::cloud_settings;
+pub use witness::{CloudVote, cloud_settings};

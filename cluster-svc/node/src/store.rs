@@ -21,6 +21,7 @@ pub mod node_dirs;
 pub mod registry_export;
 pub mod repair;
 pub mod replace_store;
+pub mod upgrade;
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -35,13 +36,12 @@ use wolfden_engine::Lineage;
 use wolfden_engine::replica::{
     RaftSnapshot, ReplicaError, StoredState, StoredStateError, VoterId, Write,
 };
-use wolfden_engine::state::ClusterState;
+use wolfden_format::{Format, UnknownFormat};
 
 use self::identity::{Identity, IdentityError};
 use self::journal::Journal;
-use self::registry_export::{ExportSource, RegistryExporter};
+use self::registry_export::RegistryExporter;
 use crate::clock::Clock;
-use crate::format::OtherFormat;
 use crate::log::LogWriter;
 
 /// How many writes may wait for the disk before the node takes no more events. A leader sends a
@@ -64,7 +64,7 @@ pub enum NodeStoreError {
     #[error("the store in {folder} is damaged: {error}")]
     Damaged { folder: PathBuf, error: StoredStateError },
     #[error("the store in {folder} {format}")]
-    OtherFormat { folder: PathBuf, format: OtherFormat },
+    OtherFormat { folder: PathBuf, format: UnknownFormat },
     /// The store belongs to another voter, or is missing or empty.
     #[error("the store in {folder} {found}, but this node's store is {expected}")]
     WrongOwner {
@@ -129,7 +129,8 @@ impl StoreFile {
         Ok(())
     }
 
-    /// Opens the store of `voter` and reads everything that is in it.
+    /// Opens the store of `voter` and reads everything that is in it. What an earlier release has
+    /// written is converted in memory, and the first write replaces it.
     ///
     /// # Errors
     /// [`NodeStoreError`] names the folder and the remedy.
@@ -142,8 +143,9 @@ impl StoreFile {
         if !folder.exists() {
             return Err(wrong_owner(OwnerMismatch::Missing));
         }
-        journal::check_format(folder)
-            .map_err(|format| NodeStoreError::OtherFormat { folder: folder.to_owned(), format })?;
+        if let Some(Err(format)) = journal::read_format(folder).map(Format::earlier_release) {
+            return Err(NodeStoreError::OtherFormat { folder: folder.to_owned(), format });
+        }
 
         let mut opened = Journal::open(folder);
         // The previous holder may have forked a child, which keeps the lock until it calls exec.
@@ -206,8 +208,6 @@ enum Job {
     Batch(u64, Vec<Write>),
     /// The identity file, its directory, and where to report whether it was written.
     Identity(Box<Identity>, PathBuf, Option<oneshot::Sender<bool>>),
-    /// The state from which to write the copy of the registry.
-    Export(Arc<ClusterState>),
 }
 
 /// The running store: takes batches and reports progress.
@@ -281,13 +281,6 @@ impl Store {
         }
     }
 
-    /// Updates the copy of the registry to this state. Never blocks; a failure is logged.
-    pub fn export_registry(&self, state: Arc<ClusterState>) {
-        if let Some(jobs) = &self.jobs {
-            let _ = jobs.send(Job::Export(state));
-        }
-    }
-
     /// The number of the last batch that was queued.
     #[must_use]
     pub fn last_submitted(&self) -> u64 {
@@ -300,8 +293,12 @@ impl Store {
         self.last_submitted.saturating_sub(self.progress.borrow().persisted) < MAX_PENDING_WRITES
     }
 
-    /// Finishes pending writes and closes the files.
-    pub fn close(mut self) {
+    /// Finishes pending writes and closes the files. A `snapshot` replaces the log up to its index,
+    /// so that a later release need not replay that.
+    pub fn close(mut self, snapshot: Option<RaftSnapshot>) {
+        if let Some(snapshot) = snapshot {
+            self.persist(self.last_submitted + 1, vec![Write::Compact(snapshot)]);
+        }
         self.jobs = None;
         if let Some(thread) = self.thread.take() {
             // A panic there was printed by the thread itself.
@@ -329,11 +326,8 @@ fn run_writer(
                 Job::Batch(n, writes) => {
                     file.write(&writes)?;
                     last_sequence = Some(n);
-                    if let Some(snapshot) = writes.into_iter().rev().find_map(into_snapshot) {
-                        export = Some(ExportSource::Snapshot(snapshot));
-                    }
+                    export = writes.into_iter().rev().find_map(into_snapshot).or(export);
                 }
-                Job::Export(state) => export = Some(ExportSource::State(state)),
                 Job::Identity(mut identity, directory, ack) => {
                     let saved = identity.save(&directory);
                     if let Err(error) = &saved {

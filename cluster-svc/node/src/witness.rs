@@ -43,6 +43,7 @@ use wolfden_engine::{
 use crate::log::LogWriter;
 use crate::security::resource_encryption::ResourceCipher;
 use crate::store::StoreFile;
+pub use cloud::Vote as CloudVote;
 use cloud::{CloudDevice, CloudStore};
 use cloud_settings::CloudSettings;
 pub(super) use device::Owner;

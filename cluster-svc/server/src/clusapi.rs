@@ -7,7 +7,7 @@
 //! commands that the REST API submits. A control code for a resource owned by another node returns
 //! that node's address.
 
-use std::sync::Arc;
+use std::sync::{Arc, Once};
 use std::time::Duration;
 
 use axum::Router;
@@ -38,7 +38,8 @@ const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The clusapi route, behind the same authentication as the REST API.
 pub fn router(node: NodeHandle, auth: &Authenticator) -> Router {
-    let service = ClusapiService { handler: RequestHandler::new(Arc::new(node)) };
+    let handler = RequestHandler::new(Arc::new(node.clone()));
+    let service = ClusapiService { handler, node, other_library: Arc::new(Once::new()) };
     auth.protect(Router::new().route(rpc::PATH, get(upgrade_connection)).with_state(service))
 }
 
@@ -46,6 +47,9 @@ pub fn router(node: NodeHandle, auth: &Authenticator) -> Router {
 #[derive(Clone)]
 struct ClusapiService {
     handler: RequestHandler,
+    node: NodeHandle,
+    /// Logs that a library of another version was refused.
+    other_library: Arc<Once>,
 }
 
 /// Upgrades the connection to the clusapi protocol; without an `Upgrade` header, returns the node
@@ -57,9 +61,12 @@ async fn upgrade_connection(
 ) -> HttpResponse {
     let protocol = request.headers().get(header::UPGRADE).and_then(|value| value.to_str().ok());
     let Some(protocol) = protocol else { return list_nodes(&service).await };
-    if protocol != rpc::UPGRADE {
-        let text =
-            format!("this service uses {}; use the matching version of libclusapi", rpc::UPGRADE);
+    let mark = rpc::mark();
+    if protocol != mark {
+        let text = "a program was refused because its libclusapi or clusapi.dll belongs to another \
+            version of Wolfden; copy the library of this version in its place";
+        // Such a program may try again and again.
+        service.other_library.call_once(|| service.node.warn_of_client(text.to_owned()));
         return (StatusCode::UPGRADE_REQUIRED, text).into_response();
     }
     let Some(upgrade) = request.extensions_mut().remove::<hyper::upgrade::OnUpgrade>() else {
@@ -79,7 +86,7 @@ async fn upgrade_connection(
             Err(error) => tracing::debug!("a program did not finish its HTTP upgrade: {error}"),
         }
     }));
-    let headers = [(header::CONNECTION, "upgrade"), (header::UPGRADE, rpc::UPGRADE)];
+    let headers = [(header::CONNECTION, "upgrade".to_owned()), (header::UPGRADE, mark)];
     (StatusCode::SWITCHING_PROTOCOLS, headers).into_response()
 }
 

@@ -59,7 +59,7 @@ use wolfden_node::security::{api_tls, umask};
 use wolfden_node::store::copy_detection::Origin;
 use wolfden_node::store::identity::{self, Identity, next_incarnation};
 use wolfden_node::store::node_dirs::{NodeDirs, claim_node_folder};
-use wolfden_node::store::{force_quorum, replace_store};
+use wolfden_node::store::{force_quorum, replace_store, upgrade};
 use wolfden_node::{LinkFaults, NodeHandle};
 
 /// The options of `run`.
@@ -410,6 +410,15 @@ async fn prepare(options: &RunOptions) -> Result<PreparedService, ServiceError> 
         bootstrap::establish_identity(options, stored_identity, &folders, &address, clock, &log)
             .await?;
     replace_store::finish(&folders, &mut identity)?;
+    // This comes after the identity was established, because a converted copy would pass for an
+    // original.
+    if let Some(release) = upgrade::upgrade(&folders, &mut identity)? {
+        let text = format!(
+            "the store of Wolfden {} was converted; the old one is kept in a store.aside folder",
+            release.version
+        );
+        log.info("CS", text);
+    }
     if options.force_quorum {
         log.warning("CS", "quorum is forced: this node forms its cluster alone (FixQuorum)".into());
         force_quorum::force_quorum(&folders, &mut identity).map_err(ServiceError::ForceQuorum)?;

@@ -1,16 +1,16 @@
-//! The log, store and wire formats, compared with those recorded for the current format version.
-//!
-//! After raising the version, run this test with UPDATE_EXPECT=1 to record them again.
+//! The layouts of what is stored and sent, compared with the files from which their digests are
+//! computed. After changing a type, run these tests with UPDATE_EXPECT=1 to record them again.
 
 use std::path::PathBuf;
 
+use clusres::storage::cloud_reservation::ReservationVersion;
 use serde::{Deserialize, Deserializer};
 use serde_reflection::{ContainerFormat, Registry, Samples, Tracer, TracerConfig};
 use wolfden_api::call::{Cause, Decline, MonitorKey, Shortage, Status};
 use wolfden_api::object::Object;
 use wolfden_api::{
     DrainMode, Failback, GroupRef, Level, NetworkRef, NodeRef, Operation, ProviderChange, Refusal,
-    ResourceRef, TypeRef, Witness,
+    ResourceRef, TypeRef, WindowsVersion, Witness, rpc,
 };
 use wolfden_engine::quorum::Model;
 use wolfden_engine::replica::{EntryBody, MessageKind, StoredState, VoterChange, VoterId, Write};
@@ -22,11 +22,11 @@ use wolfden_engine::{
     ArbitrationStep, Change, Component, DeviceRecord, Notice, PeerBody, PeerMessage, ProcessState,
     Reach, Subject,
 };
-use wolfden_node::format;
+use wolfden_format::{CURRENT, RELEASES};
+use wolfden_node::CloudVote;
 use wolfden_node::net::start_request::{StartMode, StartOutcome};
 use wolfden_node::net::wire::{Frame, HandshakeRequest, HandshakeResponse};
 use wolfden_node::store::StoreFile;
-use wolfden_node::store::identity::Identity;
 
 /// Traces the serde formats of these types. Nested enums must be listed too, so that every variant
 /// is traced.
@@ -48,8 +48,8 @@ impl<'de> Deserialize<'de> for StoredClusterState {
     }
 }
 
-fn current_formats() -> Vec<String> {
-    let formats = traced![
+fn node_layout() -> Registry {
+    traced![
         Decline,
         Shortage,
         wolfden_engine::state::HeartbeatSpan,
@@ -107,6 +107,8 @@ fn current_formats() -> Vec<String> {
         Notice,
         // On a witness.
         DeviceRecord,
+        CloudVote,
+        ReservationVersion,
         // Between services, around the messages of their engines.
         StartMode,
         StartOutcome,
@@ -115,60 +117,99 @@ fn current_formats() -> Vec<String> {
         MonitorKey,
         Reach,
         Frame,
-        Identity,
-    ];
-    format_lines(&formats)
+    ]
 }
 
-/// A line for each struct and each variant.
-fn format_lines(registry: &Registry) -> Vec<String> {
-    let mut lines = Vec::new();
-    for (name, format) in registry {
-        match format {
-            ContainerFormat::Enum(variants) => {
-                lines.extend(
-                    variants
-                        .iter()
-                        .map(|(index, v)| format!("{name} {index} {}: {:?}", v.name, v.value)),
-                );
-            }
-            other => lines.push(format!("{name}: {other:?}")),
+/// Requests and responses are traced apart, because each has a type called `Object`.
+fn clusapi_layouts() -> [Registry; 2] {
+    let requests = traced![
+        rpc::Kind,
+        rpc::Relation,
+        rpc::CryptAction,
+        Witness,
+        DrainMode,
+        Failback,
+        Object,
+        ProviderChange,
+        NodeRef,
+        GroupRef,
+        ResourceRef,
+        NetworkRef,
+        TypeRef,
+        wolfden_api::registry::Command,
+        Operation,
+        rpc::Request,
+    ];
+    [
+        requests,
+        traced![rpc::Kind, WindowsVersion, Result<Option<rpc::RegValue>, u32>, rpc::Response],
+    ]
+}
+
+/// JSON with a line for each struct and each variant.
+fn to_json(layout: &Registry) -> String {
+    let mut types = Vec::new();
+    for (name, format) in layout {
+        if let ContainerFormat::Enum(variants) = format {
+            let line = |(index, variant)| {
+                format!("  \"{index}\":{}", serde_json::to_string(variant).expect("JSON"))
+            };
+            let lines: Vec<String> = variants.iter().map(line).collect();
+            types.push(format!("\"{name}\":{{\"ENUM\":{{\n{}}}}}", lines.join(",\n")));
+        } else {
+            types.push(format!("\"{name}\":{}", serde_json::to_string(format).expect("JSON")));
         }
     }
-    lines
+    format!("{{\n{}\n}}\n", types.join(",\n"))
 }
 
-/// The bytes of a journal with an empty log, which show its header and framing.
-fn empty_journal() -> String {
+fn check_recorded(current: &str, file: &str) {
+    let path = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../crates").join(file);
+    if std::env::var_os("UPDATE_EXPECT").is_some() {
+        return std::fs::write(path, current).expect("the file can be written");
+    }
+    let recorded = std::fs::read_to_string(&path).expect("the file is readable");
+    let difference = recorded.lines().zip(current.lines()).find(|(old, new)| old != new);
+    assert!(recorded == current, "record {file} with UPDATE_EXPECT=1: {difference:#?}");
+}
+
+#[test]
+fn recorded_layout_is_that_of_the_types() {
+    check_recorded(&to_json(&node_layout()), "wolfden-format/layouts/current.json");
+}
+
+#[test]
+fn mark_of_clusapi_comes_from_its_types() {
+    let [requests, responses] = clusapi_layouts().map(|layout| to_json(&layout));
+    check_recorded(&format!("[{requests},{responses}]\n"), "wolfden-api/src/rpc/layout.json");
+}
+
+#[test]
+fn each_release_has_a_recorded_format_of_its_own() {
+    let last = RELEASES.last().expect("a release");
+    assert_eq!(last.version, env!("CARGO_PKG_VERSION"), "add this release to RELEASES");
+    assert!(RELEASES.is_sorted_by(|earlier, later| earlier.format.number < later.format.number));
+    assert!(
+        CURRENT == last.format || CURRENT.number == last.format.number + 1,
+        "the first change of the layout after a release raises the number of CURRENT by one"
+    );
+}
+
+/// No layout describes the header and the frames, and the journals of all releases have these.
+#[test]
+fn journal_keeps_its_framing() {
     let folder = tempfile::tempdir().expect("temp dir");
     StoreFile::create(folder.path(), VoterId(1), &StoredState::default())
         .expect("the store can be created");
     let bytes = std::fs::read(folder.path().join("journal")).expect("the file is readable");
-    hex::encode(bytes).trim_end_matches("00").to_owned()
-}
 
-#[test]
-fn each_format_change_and_each_release_raises_the_format_version() {
-    let heading = format!("Wolfden {}, format {}", env!("CARGO_PKG_VERSION"), format::VERSION);
-    let current =
-        format!("{heading}\n{}\njournal: {}\n", current_formats().join("\n"), empty_journal());
-
-    let path = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures/formats.txt");
-    let recorded = std::fs::read_to_string(&path).expect("the file is readable");
-    if current == recorded {
-        return;
-    }
-
-    let recorded_version =
-        recorded.lines().next().and_then(|heading| heading.rsplit(' ').next()?.parse::<u32>().ok());
-    let difference = recorded.lines().zip(current.lines()).find(|(old, new)| old != new);
-    assert!(
-        format::VERSION > recorded_version.expect("the heading ends with the version"),
-        "raise format::VERSION, because this has changed: {difference:#?}"
+    let header = bytes[..64].strip_prefix(format!("wolfden journal {CURRENT}\n").as_bytes());
+    assert_eq!(
+        hex::encode(header.expect("its first line")).trim_end_matches("00"),
+        "0201012813c52f"
     );
-    assert!(
-        std::env::var_os("UPDATE_EXPECT").is_some(),
-        "record the new version's formats with UPDATE_EXPECT=1"
+    assert_eq!(
+        hex::encode(&bytes[64..]).trim_end_matches("00"),
+        "0f000000db080fc404020000000000010004"
     );
-    std::fs::write(path, current).expect("the file can be written");
 }

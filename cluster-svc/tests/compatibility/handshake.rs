@@ -10,6 +10,7 @@ use hmac::{Hmac, KeyInit, Mac};
 use sha2::Sha256;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use wolfden_api::{Guid, Time};
+use wolfden_format::CURRENT;
 use wolfden_node::clock::Clock;
 use wolfden_node::net::join_token::JoinToken;
 use wolfden_node::security::certificate_authority::VALIDITY;
@@ -20,7 +21,7 @@ use wolfden_node::security::tls::{Connection, Tls};
 use crate::quorum::harness::Harness;
 use crate::support::runtime;
 
-const WIRE_VERSION: u8 = wolfden_node::format::VERSION as u8;
+const WIRE_VERSION: u8 = CURRENT.number as u8;
 const CALLER: u8 = 0;
 const LISTENER: u8 = 1;
 /// `HandshakeRequest::Start`, for any node, in the normal mode.
@@ -47,6 +48,9 @@ fn node_answers_a_caller_of_its_own_version_only() {
         let (nonce, listener_proof) = challenge[1..].split_at(16);
         let transcript = [opening.as_slice(), nonce].concat();
         assert_eq!(listener_proof, proof(&secret, LISTENER, &transcript, &[]));
+
+        let digest = [vec![1], CURRENT.to_bytes().split_off(1)].concat();
+        assert_eq!(receive(&mut connection).await, digest);
 
         let request =
             [with_length(&START_REQUEST), proof(&secret, CALLER, &transcript, &START_REQUEST)]
@@ -88,6 +92,10 @@ async fn exchange(connection: &mut Connection, body: &[u8]) -> Vec<u8> {
     let length = u32::try_from(body.len()).expect("a short message").to_le_bytes();
     connection.write_all(&[&length[..], body].concat()).await.expect("the node reads");
     connection.flush().await.expect("the node reads");
+    receive(connection).await
+}
+
+async fn receive(connection: &mut Connection) -> Vec<u8> {
     let mut answer = vec![0; connection.read_u32_le().await.expect("the node answers") as usize];
     connection.read_exact(&mut answer).await.expect("the frame is whole");
     answer

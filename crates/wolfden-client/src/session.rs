@@ -287,8 +287,9 @@ fn connect(address: &str, endpoint: &str) -> std::io::Result<Connection> {
     stream.socket().set_write_timeout(Some(WRITE_TIMEOUT))?;
 
     let token = format!("Bearer {token}");
+    let mark = rpc::mark();
     let headers =
-        [("authorization", token.as_str()), ("connection", "upgrade"), ("upgrade", rpc::UPGRADE)];
+        [("authorization", token.as_str()), ("connection", "upgrade"), ("upgrade", &mark)];
     match http::get(&mut stream, address, rpc::PATH, "1.1", &headers)?.status {
         HTTP_SWITCHING_PROTOCOLS => Ok(stream),
         HTTP_UNAUTHORIZED => Err(ErrorKind::PermissionDenied.into()),

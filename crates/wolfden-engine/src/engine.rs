@@ -36,7 +36,7 @@ use crate::membership::grace_period::{DeviceRecord, PollResult};
 use crate::membership::lease::Contact;
 use crate::membership::{Admission, Membership, hang_detection, local_node, terminate_grace};
 use crate::outbox::Outbox;
-use crate::replica::{Payload, ReplicaError, ReplicaOutput, StoredState, VoterId};
+use crate::replica::{Payload, RaftSnapshot, ReplicaError, ReplicaOutput, StoredState, VoterId};
 use crate::state::{Applied, ClusterState, ResourceState, SharedVolume, Update, VolumeState};
 use crate::storage_path::StoragePath;
 use crate::witness::arbiter::{Arbiter, Environment};
@@ -240,6 +240,17 @@ impl Engine {
     #[must_use]
     pub fn snapshot(&self) -> Arc<ClusterState> {
         self.cx.snapshot()
+    }
+
+    /// A snapshot of everything that this node has applied, for its store once the engine has
+    /// stopped. `None` without a state, or while a leader's snapshot is being installed.
+    #[must_use]
+    pub fn final_snapshot(&self) -> Option<RaftSnapshot> {
+        let replica = self.replicas().own();
+        if !self.has_state() || replica.is_installing() {
+            return None;
+        }
+        Some(replica.snapshot_at(replica.applied(), self.state().to_bytes().into()))
     }
 
     /// Is there a state yet?

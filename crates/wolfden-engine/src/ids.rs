@@ -40,6 +40,12 @@ impl Lineage {
     pub fn next(self, now: Time, tie_breaker: u64) -> Lineage {
         Lineage { number: self.number.saturating_add(1).max(now.0), tie_breaker }
     }
+
+    /// Whether the number is a time. Up to format 12, it counted the forces instead.
+    #[must_use]
+    pub fn is_timed(self) -> bool {
+        self.number > u64::from(u32::MAX)
+    }
 }
 
 impl fmt::Display for Lineage {

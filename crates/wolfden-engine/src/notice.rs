@@ -42,6 +42,7 @@ pub struct Notice {
     /// Its step in quorum device arbitration or in the witness's lifecycle.
     pub step: Option<ArbitrationStep>,
     /// The step is an [`ArbitrationStep::Challenge`] with which the owner defends the witness.
+    #[serde(default)]
     pub is_defence: bool,
     /// The state change that the notice reports, if any. Consumers see every transition here
     /// without parsing the text.

@@ -19,6 +19,7 @@
 //! | `time_correction` | correcting cluster time |
 //! | `codec` | how the state and log entries are serialized |
 //! | `replay` | rebuilding the state from a store |
+//! | `upgrade` | agreeing on one state after the stores of an earlier release were converted |
 //! | `panic_containment` | a command that panics is refused |
 //! | `consistency_check` | consistency checks of a whole state |
 //!
@@ -45,6 +46,7 @@ pub mod rules;
 mod shared_volumes;
 mod time_correction;
 mod timers;
+mod upgrade;
 
 pub use admin::copy_cluster::{ClusterCopy, READ_ONLY_TOKENS_KEY};
 pub use admin::core_group::{CoreSpec, NAME_RESOURCE};
@@ -82,6 +84,7 @@ pub use replay::Replay;
 pub use rules::check_name;
 pub use shared_volumes::{REDIRECTED_ACCESS, SharedVolume, VolumeState};
 pub(crate) use timers::Timers;
+pub use upgrade::{Upgrade, UpgradePart};
 
 /// Size limits of a cluster.
 pub mod limits {

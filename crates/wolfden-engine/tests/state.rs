@@ -42,5 +42,6 @@ mod steps;
 mod stored_format;
 pub(crate) mod test_cluster;
 mod time_correction;
+mod upgrade;
 mod waiting_reasons;
 mod windows_versions;

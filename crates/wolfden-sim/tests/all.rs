@@ -24,6 +24,7 @@ mod state_machine_panics;
 mod store_backups;
 mod storm_shrinking;
 mod storms;
+mod upgrade;
 mod waiting;
 mod waiting_groups;
 

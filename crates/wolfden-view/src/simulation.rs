@@ -12,6 +12,7 @@ use wolfden_api::{Guid, NodeId, Refusal, Time};
 use wolfden_engine::replica::{EntryBody, LogEntry, StoredState};
 use wolfden_engine::state::{ClusterState, NodeState, ResourceState};
 use wolfden_engine::{Change, Lineage, Notice, ReachReport, ReachReports, StateVersion};
+use wolfden_format::{Format, Reader, UnknownFormat};
 
 use crate::ViewContext;
 use crate::active_faults::ActiveFaults;
@@ -21,14 +22,18 @@ use crate::wait::{Machine, Service, Survey};
 
 /// How many measurements of each call are kept.
 const MAX_SAMPLES: usize = 3;
+/// An encoded state begins with this and its format. No state by itself begins like that.
+const STATE_MAGIC: &[u8] = b"wolfden";
+/// The format of a copy that states none.
+const UNSTATED_FORMAT: Format = Format { number: 19, digest: None };
 
 /// `GET /simulations/state`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase")]
 pub struct SimulationState {
-    /// The replicated state in the engine's snapshot encoding, as base64. Only the same version of
-    /// Wolfden can read it.
+    /// The replicated state in the engine's snapshot encoding, with its format, as base64. This
+    /// release of Wolfden and later ones can read it.
     pub state: String,
     pub conditions: Conditions,
     /// Changes with the configuration, the membership, the owners, the states of resources and the
@@ -190,19 +195,32 @@ impl SimulationState {
 }
 
 fn encode_state(state: &ClusterState) -> String {
-    BASE64.encode(state.to_bytes())
+    BASE64.encode([STATE_MAGIC, &wolfden_format::CURRENT.to_bytes(), &state.to_bytes()].concat())
 }
 
-/// Reads [`SimulationState::state`].
+/// Reads [`SimulationState::state`], also that in a shared link of an earlier release.
 ///
 /// # Errors
-/// `ERROR_INVALID_DATA` if it is damaged or from another version.
+/// `ERROR_INVALID_DATA` if it is damaged or has an unknown format.
 pub fn decode_state(text: &str) -> Result<ClusterState, Refusal> {
-    BASE64.decode(text).ok().and_then(|bytes| ClusterState::from_bytes(&bytes).ok()).ok_or_else(|| {
-        let text = "This copy of a cluster is damaged, or another version of Wolfden made it. Make \
-            a new copy.";
-        Refusal::new(win32::ERROR_INVALID_DATA, text)
-    })
+    let refusal = |reason: &str| {
+        Refusal::new(win32::ERROR_INVALID_DATA, format!("This copy of a cluster {reason}."))
+    };
+    let damaged = || refusal("is damaged, or is older than Wolfden 0.5.0. Make a new copy");
+    let bytes = BASE64.decode(text).map_err(|_| damaged())?;
+
+    let (format, bytes) = match bytes.strip_prefix(STATE_MAGIC) {
+        Some(marked) => Format::take_from_bytes(marked).ok_or_else(damaged)?,
+        None => (UNSTATED_FORMAT, bytes.as_slice()),
+    };
+    match format.earlier_release() {
+        Ok(None) => ClusterState::from_bytes(bytes).map_err(|_| damaged()),
+        Ok(Some(release)) => Reader::new(release).read_state(bytes).map_err(|_| damaged()),
+        Err(later @ UnknownFormat::Later(_)) => Err(refusal(&later.to_string())),
+        Err(UnknownFormat::Unreleased(_)) => {
+            Err(refusal("was made by an unreleased build of Wolfden. Make a new copy"))
+        }
+    }
 }
 
 impl NodeStore {

@@ -224,7 +224,8 @@ fn repair_recovers_lab_with_all_journals_corrupt() {
     };
     let (succeeded, text) = repair(&["--write"]);
     assert!(!succeeded && text.contains("a lab is running"), "{text}");
-    lab.shutdown();
+    // A clean stop would replace the entries with a snapshot.
+    lab.cut_power();
     // One bit in the entry that creates this group. The journal of n2 is intact for longest.
     for (node, group) in [("n1", "KeptByOne"), ("n2", "Lost"), ("n3", "KeptByOne")] {
         let path = test_dir.lab_dir().join(node).join("store/journal");

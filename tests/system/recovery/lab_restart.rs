@@ -8,7 +8,7 @@ use std::time::Duration;
 use rustix::process::Signal;
 use serde_json::{Value, json};
 use wolfden_tests::artifacts;
-use wolfden_tests::lab::{Lab, signal};
+use wolfden_tests::lab::{Lab, run_cli, signal};
 use wolfden_tests::test_dir::TestDir;
 
 const ALL_NODES: [&str; 3] = ["n1", "n2", "n3"];
@@ -169,4 +169,30 @@ fn second_lab_in_same_folder_is_refused() {
         .expect("the command finds a lab");
     assert!(lab_file.contains(lab.url()), "{lab_file}");
     lab.shutdown();
+}
+
+#[test]
+fn damaged_file_of_the_lab_is_reported_and_not_replaced() {
+    let test_dir = TestDir::new();
+    Lab::up(&test_dir, 1).shutdown();
+
+    for name in ["client.json", "references.json", "sites.json", "source.json", "subnets.json"] {
+        let path = test_dir.lab_dir().join(name);
+        std::fs::write(&path, "{").expect("written");
+
+        let folder = test_dir.lab_dir().display().to_string();
+        let output = run_cli(&test_dir, &["up", "--detach", "--port", "0", "--dir", &folder]);
+        if output.status.success() {
+            let _ = run_cli(&test_dir, &["down"]);
+        }
+
+        let error = String::from_utf8_lossy(&output.stderr);
+        assert!(
+            !output.status.success() && error.contains(&format!("{name} is damaged")),
+            "{error}"
+        );
+        assert_eq!(std::fs::read_to_string(&path).expect("still there"), "{");
+        std::fs::remove_file(path).expect("removed");
+    }
+    Lab::up(&test_dir, 1).shutdown();
 }

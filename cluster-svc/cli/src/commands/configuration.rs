@@ -69,7 +69,7 @@ pub(crate) async fn apply_to_default(common: &Common, options: &Apply) -> Result
 
     let endpoint = labs.into_iter().next().map(|lab| lab.url);
     let folder = lab_lifecycle::folder_for_name(name.unwrap_or(DEFAULT_CLUSTER_NAME));
-    let source = folder.and_then(|folder| SourceFile::load(&folder));
+    let source = folder.map_or(Ok(None), |folder| SourceFile::load(&folder))?;
     if endpoint.is_none() && source.is_some_and(|source| source.is(&file)) {
         return Err(usage_error(
             "the lab of this file is not running. Run `cluster up FILE` to start the lab and apply \
@@ -141,7 +141,7 @@ async fn apply_file(
 /// # Errors
 /// The lab belongs to another file, and neither the user nor this file names it.
 fn as_file_of(lab: &LabRecord, file: &ClusterFile, is_named: bool) -> Result<Option<LabFile>> {
-    let Some(source) = SourceFile::load(Path::new(&lab.dir)) else { return Ok(None) };
+    let Some(source) = SourceFile::load(Path::new(&lab.dir))? else { return Ok(None) };
     if source.is(file) {
         return Ok(Some(LabFile::new(file.clone(), source.overrides)?));
     }

@@ -84,12 +84,14 @@ fn file_of_lab(file: ClusterFile, dir: &Path, setup: &LabSetup) -> Result<LabFil
         timing: setup.emulation.timing,
         spare_disks: setup.disks,
     };
-    let owner = match SourceFile::load(dir) {
+    let owner = match SourceFile::load(dir)? {
         Some(source) if source.is(&file) => {
             return Ok(LabFile::new(file, overrides.after(&source.overrides))?);
         }
         Some(source) => format!("belongs to {}", source.path.display()),
-        None if wolfden_lab::has_cluster(dir) => "was made without a file".to_owned(),
+        None if wolfden_lab::has_cluster(dir) && !SourceFile::is_unrecorded(dir) => {
+            "was made without a file".to_owned()
+        }
         None => return Ok(LabFile::new(file, overrides)?),
     };
 
@@ -136,7 +138,14 @@ fn update_running(lab: &LabRecord, file: &LabFile, common: &Common) -> Result<()
 /// The running labs that belong to a file, the newest first.
 pub(crate) fn labs_of(file: &ClusterFile) -> Vec<LabRecord> {
     let mut labs = wolfden_lab::running_labs();
-    labs.retain(|lab| SourceFile::load(Path::new(&lab.dir)).is_some_and(|source| source.is(file)));
+    labs.retain(|lab| match SourceFile::load(Path::new(&lab.dir)) {
+        Ok(source) => source.is_some_and(|source| source.is(file)),
+        // That lab is probably another project's, so it must not stop this command.
+        Err(error) => {
+            eprintln!("warning: {error}");
+            false
+        }
+    });
     labs
 }
 
@@ -289,7 +298,7 @@ pub(crate) async fn down(common: &Common, dir: Option<&Path>, delete: bool) -> R
 
 /// The only running lab may belong to another project than the one that the user is working on.
 fn refuse_lab_of_another_folder(lab: &LabRecord) -> Result<()> {
-    let Some(source) = SourceFile::load(Path::new(&lab.dir)) else { return Ok(()) };
+    let Some(source) = SourceFile::load(Path::new(&lab.dir))? else { return Ok(()) };
     // New-Cluster makes its lab from a temporary file, which belongs to no project.
     let has_project = source.path.exists();
     if !has_project || source.path.parent() == std::env::current_dir().ok().as_deref() {

@@ -22,7 +22,6 @@ use wolfden_view::lab_client::ClientKind;
 use wolfden_view::states::ResourceState;
 
 use super::{ClientSlot, LOOKUP_INTERVAL, LOOKUP_TIMEOUT, LabClient};
-use crate::folder::client_file;
 use crate::state::LabState;
 
 /// The pause between two requests. Each one starts a shell.
@@ -65,7 +64,7 @@ pub(crate) async fn run(lab: Weak<LabState>, slot: ClientSlot) {
     let mut requested = slot.requested_checks.subscribe();
     while let Some(lab) = lab.upgrade().filter(|lab| !lab.state().is_stopping) {
         let check_number = *requested.borrow_and_update();
-        let wanted = client_file::load(&lab.directory);
+        let wanted = lab.state().client_command.clone();
         if wanted.as_ref() != session.as_ref().map(|session| &session.command) {
             session = wanted.map(Session::new);
             slot.set(session.as_ref().map(|session| Arc::clone(&session.shown)));

@@ -11,7 +11,6 @@
 //! | `[[address NAME]]` | the loopback address that this lab uses for that IP Address |
 
 use std::collections::BTreeMap;
-use std::io;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr, TcpListener};
 use std::path::Path;
 
@@ -25,7 +24,8 @@ use wolfden_config::{Document, Group, Reference, Resource, Setting};
 use wolfden_os::network::loopback_fallback;
 use wolfden_os::private_files;
 
-use crate::folder::REFERENCES_FILE;
+use crate::error::LabError;
+use crate::folder::{REFERENCES_FILE, json_file};
 use crate::installation::{EXAMPLE_LIBRARY, find_built_library};
 use crate::state::LabState;
 
@@ -34,16 +34,27 @@ const PORT_ATTEMPTS: usize = 10;
 
 /// What the lab has made of the references.
 #[derive(Clone, Default, PartialEq, Serialize, Deserialize)]
-struct Record {
+pub(crate) struct Record {
     /// The paths that the cluster's values were given.
-    paths: Vec<PathReference>,
-    choices: Vec<Choice>,
+    pub(crate) paths: Vec<PathReference>,
+    pub(crate) choices: Vec<Choice>,
     /// The text with references for each value that has had its ports, disks or addresses filled in.
     /// See [`value_key`]. In a key, the lab's paths are references too, so that it outlasts a move.
-    originals: BTreeMap<String, String>,
+    pub(crate) originals: BTreeMap<String, String>,
 }
 
 impl Record {
+    /// Without the file, an export spells out the ports, and an apply chooses them again.
+    fn load(directory: &Path) -> Result<Record, LabError> {
+        Ok(json_file::load(&directory.join(REFERENCES_FILE))?.unwrap_or_default())
+    }
+
+    pub(crate) fn save(&self, directory: &Path) -> Result<(), LabError> {
+        let path = directory.join(REFERENCES_FILE);
+        let content = serde_json::to_vec(self).expect("strings and numbers are JSON");
+        private_files::replace(&path, content).map_err(|error| LabError::Directory { path, error })
+    }
+
     /// Chooses a role's port on `host`, unless it has one. Without a host, nothing is reserved.
     fn port_of(&mut self, lab: &LabState, role: &str, host: Option<IpAddr>, wanted: u16) -> u16 {
         let is_earlier = |choice: &&Choice| choice.wanted == wanted && same(&choice.role, role);
@@ -84,7 +95,7 @@ fn value_key(type_name: &str, property: &str, value: &str) -> String {
 
 /// A role keeps its port, even when the value that names it changes.
 #[derive(Clone, PartialEq, Serialize, Deserialize)]
-struct Choice {
+pub(crate) struct Choice {
     role: String,
     wanted: u16,
     chosen: SocketAddr,
@@ -101,14 +112,14 @@ pub(crate) struct PathReference {
 /// no port, and assumes that the wanted one is free.
 ///
 /// # Errors
-/// The chosen ports cannot be saved.
+/// The chosen ports cannot be read or saved.
 pub(crate) async fn expand(
     lab: &LabState,
     document: &mut Document,
     is_dry_run: bool,
-) -> io::Result<()> {
+) -> Result<(), LabError> {
     let paths = paths(lab);
-    let saved = load_record(lab);
+    let saved = Record::load(&lab.directory)?;
     let mut record = saved.clone();
     for group in &mut document.groups {
         let has_references = |resource: &Resource| {
@@ -147,7 +158,7 @@ pub(crate) async fn expand(
         }
     }
     if record != saved && !is_dry_run {
-        save_record(lab, &record)?;
+        record.save(&lab.directory)?;
     }
 
     document.replace_texts(|text| with_paths(text, &paths));
@@ -155,9 +166,9 @@ pub(crate) async fn expand(
 }
 
 /// The reverse of [`expand`]. A value that was changed since keeps its port.
-pub(crate) fn contract(lab: &LabState, document: &mut Document) {
+pub(crate) fn contract(lab: &LabState, document: &mut Document) -> Result<(), LabError> {
     let paths = paths(lab);
-    let originals = load_record(lab).originals;
+    let originals = Record::load(&lab.directory)?.originals;
     document.replace_texts(|text| with_references(text, &paths));
     for resource in document.groups.iter_mut().flat_map(|group| &mut group.resources) {
         for (name, value) in &mut resource.parameters {
@@ -175,13 +186,14 @@ pub(crate) fn contract(lab: &LabState, document: &mut Document) {
             }
         }
     }
+    Ok(())
 }
 
 /// The former values of the paths that have moved since the lab last ran. A program or a library that
 /// is still there has not moved, even if the lab now runs from another installation.
-pub(crate) fn moved_paths(lab: &LabState) -> Vec<PathReference> {
+pub(crate) fn moved_paths(lab: &LabState) -> Result<Vec<PathReference>, LabError> {
     let current = paths(lab);
-    let mut former = load_record(lab).paths;
+    let mut former = Record::load(&lab.directory)?.paths;
     // The lab's folder comes last, as in `paths`.
     former.sort_by_key(|old| old.reference == Reference::LabFolder.to_string());
     former.retain(|old| {
@@ -190,20 +202,20 @@ pub(crate) fn moved_paths(lab: &LabState) -> Vec<PathReference> {
         let is_lab_folder = old.reference == Reference::LabFolder.to_string();
         current.iter().any(is_replaced) && (is_lab_folder || !Path::new(&old.path).exists())
     });
-    former
+    Ok(former)
 }
 
 /// Records that no value of the cluster has one of the [`moved_paths`].
-pub(crate) fn remember_paths(lab: &LabState) -> io::Result<()> {
-    let mut record = load_record(lab);
-    let moved = moved_paths(lab);
+pub(crate) fn remember_paths(lab: &LabState) -> Result<(), LabError> {
+    let mut record = Record::load(&lab.directory)?;
+    let moved = moved_paths(lab)?;
     record.paths.retain(|old| !moved.contains(old));
     for new in paths(lab) {
         if !record.paths.contains(&new) {
             record.paths.push(new);
         }
     }
-    save_record(lab, &record)
+    record.save(&lab.directory)
 }
 
 /// The loopback address that this lab uses for a configured one. Another lab may be using the
@@ -232,7 +244,7 @@ fn paths(lab: &LabState) -> Vec<PathReference> {
         .collect()
 }
 
-fn with_paths(text: &str, paths: &[PathReference]) -> String {
+pub(crate) fn with_paths(text: &str, paths: &[PathReference]) -> String {
     paths.iter().fold(text.to_owned(), |text, item| text.replace(&item.reference, &item.path))
 }
 
@@ -277,14 +289,4 @@ fn role_address(group: &Group) -> IpAddr {
         group.resources.iter().filter(|resource| resource.class() == Class::Address);
     let address = addresses.find_map(|resource| resource.text("Address")?.parse().ok());
     address.unwrap_or(Ipv4Addr::LOCALHOST.into())
-}
-
-/// Without the file, an export spells out the ports, and an apply chooses them again.
-fn load_record(lab: &LabState) -> Record {
-    let bytes = std::fs::read(lab.directory.join(REFERENCES_FILE)).unwrap_or_default();
-    serde_json::from_slice(&bytes).unwrap_or_default()
-}
-
-fn save_record(lab: &LabState, record: &Record) -> io::Result<()> {
-    private_files::replace(&lab.directory.join(REFERENCES_FILE), serde_json::to_vec(record)?)
 }

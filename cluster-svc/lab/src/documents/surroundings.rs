@@ -13,6 +13,7 @@ use wolfden_os::private_files;
 use wolfden_view::DifferenceView;
 use wolfden_view::Sign;
 
+use crate::error::LabError;
 use crate::faults::sites;
 use crate::folder::client_file;
 use crate::folder::spare_disks::{self, DEFAULT_DISKS};
@@ -30,10 +31,10 @@ pub(crate) fn describe(lab: &LabState, document: &mut Document) {
         Some(spare_disks::count(&lab.directory)).filter(|n| *n != DEFAULT_DISKS);
 
     // A file whose client names a deleted resource would be invalid.
-    document.client = client_file::load(&lab.directory)
-        .filter(|client| document.resource(&client.resource).is_some());
-
     let state = lab.state();
+    let client = state.client_command.clone();
+    document.client = client.filter(|client| document.resource(&client.resource).is_some());
+
     if let Some(quorum) = document.quorum.as_mut().filter(|quorum| quorum.witness.is_some()) {
         quorum.witness_site = state.sites.site_of_device(&()).map(str::to_owned);
     }
@@ -157,11 +158,13 @@ pub(crate) fn set_client(lab: &LabState, document: &Document, exact: bool) -> Re
     }
     client_file::save(&lab.directory, document.client.as_ref()).map_err(|error| {
         Refusal::new(win32::ERROR_ACCESS_DENIED, format!("the lab cannot save its client: {error}"))
-    })
+    })?;
+    lab.state().client_command.clone_from(&document.client);
+    Ok(())
 }
 
 fn has_other_client(lab: &LabState, document: &Document, exact: bool) -> bool {
-    (exact || document.client.is_some()) && document.client != client_file::load(&lab.directory)
+    (exact || document.client.is_some()) && document.client != lab.state().client_command
 }
 
 /// Places the witness and sets the links that the document lists. With `exact`, all other links
@@ -171,7 +174,8 @@ pub(crate) async fn set_sites(
     document: &Document,
     exact: bool,
 ) -> Result<(), Refusal> {
-    let mut stated = StatedSites::load(&lab.directory).unwrap_or_default();
+    let mut stated =
+        StatedSites::load(&lab.directory).map_err(LabError::into_refusal)?.unwrap_or_default();
     let is_replaced = |SiteLink { sites: [a, b], .. }: &SiteLink| {
         exact || document.site_links.iter().any(|link| connects(link, a, b))
     };
@@ -187,7 +191,7 @@ pub(crate) async fn set_sites(
 
 /// Gives a lab that has just started the sites that documents have stated.
 pub(crate) async fn load_sites(lab: &LabState) -> Result<(), Refusal> {
-    match StatedSites::load(&lab.directory) {
+    match StatedSites::load(&lab.directory).map_err(LabError::into_refusal)? {
         Some(stated) => {
             change_sites(lab, &stated.links, stated.witness_site.as_deref(), false).await
         }
@@ -197,7 +201,8 @@ pub(crate) async fn load_sites(lab: &LabState) -> Result<(), Refusal> {
 
 /// Undoes every delay and loss between sites that no document has stated.
 pub(crate) async fn restore_links(lab: &LabState) -> Result<(), Refusal> {
-    let stated = StatedSites::load(&lab.directory).unwrap_or_default();
+    let stated =
+        StatedSites::load(&lab.directory).map_err(LabError::into_refusal)?.unwrap_or_default();
     change_sites(lab, &stated.links, None, true).await
 }
 

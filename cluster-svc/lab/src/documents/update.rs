@@ -40,11 +40,11 @@ pub enum UpdateError {
 }
 
 /// Whether the lab, which is about to start, has stale settings.
-pub(crate) fn is_due(lab: &LabState) -> bool {
-    let recorded = SourceFile::load(&lab.directory);
+pub(crate) fn is_due(lab: &LabState) -> Result<bool, LabError> {
+    let recorded = SourceFile::load(&lab.directory)?;
     let has_new_file =
         lab.options.file.as_ref().is_some_and(|file| recorded.as_ref() != Some(&file.source));
-    has_new_file || !references::moved_paths(lab).is_empty()
+    Ok(!references::moved_paths(lab)?.is_empty() || has_new_file)
 }
 
 /// Keeps the nodes that start from now on from starting any role, until [`run`] has made its changes.
@@ -81,11 +81,11 @@ pub(crate) async fn run(lab: &LabState, is_new: bool) -> Result<String, UpdateEr
     }
 
     // If this fails, the roles stay held, because they would use the files of the old folder.
-    let moved = references::moved_paths(lab);
+    let moved = references::moved_paths(lab)?;
     if !moved.is_empty() {
         change_paths(&lab.rest, |text| references::with_references(text, &moved)).await?;
     }
-    references::remember_paths(lab).map_err(folder_error(&lab.directory))?;
+    references::remember_paths(lab)?;
 
     let report = match &lab.options.file {
         Some(file) if !is_new => file.update(&lab.rest, &lab.directory).await,
@@ -106,8 +106,13 @@ impl LabFile {
         cluster: &rest::Client,
         directory: &Path,
     ) -> Result<String, UpdateError> {
+        // Applying the file to such a lab could undo what commands have changed since its creation.
+        if SourceFile::is_unrecorded(directory) {
+            self.mark_applied(directory)?;
+        }
+
         let mut report = self.follow_move(cluster, directory).await?;
-        let has_changed = SourceFile::load(directory).as_ref() != Some(&self.source);
+        let has_changed = SourceFile::load(directory)?.as_ref() != Some(&self.source);
         if has_changed {
             let application =
                 match Application::begin_patiently(cluster, &self.document, false).await {
@@ -155,7 +160,7 @@ impl LabFile {
         directory: &Path,
     ) -> Result<String, UpdateError> {
         let path = &self.source.path;
-        let Some(recorded) = SourceFile::load(directory).filter(|recorded| recorded.path != *path)
+        let Some(recorded) = SourceFile::load(directory)?.filter(|recorded| recorded.path != *path)
         else {
             return Ok(String::new());
         };

@@ -2,7 +2,6 @@
 //!
 //! With several networks, the Nth node listens at 127.K.0.N on each network K that it is on.
 
-use std::io::ErrorKind;
 use std::path::Path;
 
 use wolfden_api::Refusal;
@@ -14,7 +13,7 @@ use wolfden_node::durable_file::replace_file;
 use crate::error::LabError;
 use crate::folder::lab_dir::LabDir;
 use crate::folder::node_list::NodeRecord;
-use crate::folder::{LAYOUT_FILE, node_list};
+use crate::folder::{LAYOUT_FILE, json_file, node_list};
 use crate::options::LabOptions;
 
 /// The layout that the options describe for these nodes.
@@ -46,13 +45,8 @@ pub(crate) fn choose_layout(
 ) -> Result<NetworkLayout, LabError> {
     let path = folder.path.join(LAYOUT_FILE);
     let io_error = |error| LabError::Directory { path: path.clone(), error };
-    let stored: NetworkLayout = match std::fs::read(&path) {
-        Ok(bytes) => serde_json::from_slice(&bytes).map_err(|error| io_error(error.into()))?,
-        Err(error) if error.kind() == ErrorKind::NotFound => {
-            NetworkLayout::shared(folder.network_count())
-        }
-        Err(error) => return Err(io_error(error)),
-    };
+    let stored =
+        json_file::load(&path)?.unwrap_or_else(|| NetworkLayout::shared(folder.network_count()));
 
     if options.subnets.is_empty() && !stored.has_subnets() {
         let count = options.networks.unwrap_or(1).max(folder.network_count());

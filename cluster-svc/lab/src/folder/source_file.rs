@@ -7,10 +7,12 @@ use serde::{Deserialize, Serialize};
 use wolfden_api::WindowsVersion;
 use wolfden_config::Document;
 use wolfden_engine::state::properties::Timing;
+use wolfden_node::store::upgrade::earlier_release;
 use wolfden_os::private_files;
 use wolfden_project::cluster_file::ClusterFile;
 
-use super::SOURCE_FILE;
+use super::{SOURCE_FILE, UNRECORDED_SOURCE_FILE, json_file, node_list};
+use crate::error::LabError;
 
 /// What a lab remembers of its file.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -35,19 +37,41 @@ pub struct Overrides {
 
 impl SourceFile {
     /// `None` if the lab in this folder was made without a file, or there is no lab.
-    #[must_use]
-    pub fn load(directory: &Path) -> Option<SourceFile> {
-        serde_json::from_slice(&std::fs::read(directory.join(SOURCE_FILE)).ok()?).ok()
+    ///
+    /// # Errors
+    /// The record exists, but cannot be read.
+    pub fn load(directory: &Path) -> Result<Option<SourceFile>, LabError> {
+        json_file::load(&directory.join(SOURCE_FILE))
     }
 
     pub(crate) fn save(&self, directory: &Path) -> io::Result<()> {
-        private_files::replace(&directory.join(SOURCE_FILE), serde_json::to_vec(self)?)
+        private_files::replace(&directory.join(SOURCE_FILE), serde_json::to_vec(self)?)?;
+        private_files::remove(&directory.join(UNRECORDED_SOURCE_FILE))
     }
 
     /// Makes the next `cluster up FILE` apply the lab's file, if it has one.
     pub(crate) fn mark_unapplied(directory: &Path) -> io::Result<()> {
-        let Some(source) = SourceFile::load(directory) else { return Ok(()) };
-        SourceFile { is_applied: false, ..source }.save(directory)
+        let source = SourceFile::load(directory).map_err(io::Error::other)?;
+        source.map_or(Ok(()), |source| SourceFile { is_applied: false, ..source }.save(directory))
+    }
+
+    /// Whether the lab was made by a release that did not record its file. Such a lab belongs to the
+    /// first file with which it is started.
+    #[must_use]
+    pub fn is_unrecorded(directory: &Path) -> bool {
+        let is_before_records =
+            |node: &PathBuf| earlier_release(node).is_some_and(|found| found.format.number < 19);
+        !directory.join(SOURCE_FILE).exists()
+            && (directory.join(UNRECORDED_SOURCE_FILE).exists()
+                || node_list::node_folders(directory).iter().any(is_before_records))
+    }
+
+    /// Keeps [`SourceFile::is_unrecorded`] true after the nodes have been converted.
+    pub(crate) fn mark_unrecorded(directory: &Path) -> io::Result<()> {
+        if !SourceFile::is_unrecorded(directory) {
+            return Ok(());
+        }
+        private_files::replace(&directory.join(UNRECORDED_SOURCE_FILE), "")
     }
 
     /// Whether `file` is this one, in its place or moved. A file counts as moved only if its old

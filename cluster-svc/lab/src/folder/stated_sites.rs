@@ -8,7 +8,8 @@ use serde::{Deserialize, Serialize};
 use wolfden_config::SiteLink;
 use wolfden_os::private_files;
 
-use super::SITES_FILE;
+use super::{SITES_FILE, json_file};
+use crate::error::LabError;
 
 #[derive(Default, Serialize, Deserialize)]
 pub(crate) struct StatedSites {
@@ -18,8 +19,8 @@ pub(crate) struct StatedSites {
 
 impl StatedSites {
     /// `None` if no document has been applied yet.
-    pub(crate) fn load(directory: &Path) -> Option<StatedSites> {
-        serde_json::from_slice(&std::fs::read(directory.join(SITES_FILE)).ok()?).ok()
+    pub(crate) fn load(directory: &Path) -> Result<Option<StatedSites>, LabError> {
+        json_file::load(&directory.join(SITES_FILE))
     }
 
     pub(crate) fn save(&self, directory: &Path) -> io::Result<()> {

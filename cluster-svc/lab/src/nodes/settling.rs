@@ -18,7 +18,6 @@ use wolfden_view::wait::{
 };
 
 use super::paths;
-use crate::folder::client_file;
 use crate::state::LabState;
 use crate::state::node::ServiceProcess;
 
@@ -75,7 +74,7 @@ pub(crate) async fn finish(lab: &LabState, wait: &Wait, limit: Duration) -> Prog
 /// The client that must succeed before `wait` is over. A program is online as soon as it runs, so
 /// only the file's client shows that it is ready.
 pub(crate) fn awaited_client(lab: &LabState, wait: &Wait) -> Option<ClientCommand> {
-    if wait.goal == Goal::NoFailure { client_file::load(&lab.directory) } else { None }
+    if wait.goal == Goal::NoFailure { lab.state().client_command.clone() } else { None }
 }
 
 /// `None` once a request has succeeded, or if the client's resource is offline.

@@ -27,6 +27,7 @@ use wolfden_view::simulation::decode_state;
 use crate::description::use_own_cloud_server;
 use crate::documents::apply::SETTLE_SECONDS;
 use crate::documents::{references, surroundings};
+use crate::error::LabError;
 use crate::nodes::configuration;
 use crate::routes::proxy;
 use crate::state::LabState;
@@ -52,18 +53,19 @@ pub(crate) async fn export(
     let may_read_files = !http::is_serving_reader();
     let text = on_other_thread(move || {
         let text = String::from_utf8_lossy(&bytes);
-        let Ok(mut document) = Document::parse(&text) else { return text.into_owned() };
-        references::contract(&lab, &mut document);
+        let Ok(mut document) = Document::parse(&text) else { return Ok(text.into_owned()) };
+        references::contract(&lab, &mut document)?;
         surroundings::describe(&lab, &mut document);
         if may_read_files {
             surroundings::embed_scripts(&lab, &mut document);
         } else {
             document.client = None;
         }
-        document.to_text(Format::detect(&text))
+        Ok(document.to_text(Format::detect(&text)))
     });
+    let text = text.await.map_err(LabError::into_refusal)?;
     parts.headers.remove(header::CONTENT_LENGTH);
-    Ok(Response::from_parts(parts, Body::from(text.await)))
+    Ok(Response::from_parts(parts, Body::from(text)))
 }
 
 /// `PUT /configuration`
@@ -101,10 +103,8 @@ pub(crate) async fn apply(
     let mut for_node = document.clone();
     for_node.remove_surroundings();
     if problems.is_empty() {
-        references::expand(&lab, &mut for_node, is_dry_run).await.map_err(|error| {
-            let text = format!("the lab cannot save its ports: {error}");
-            Refusal::new(win32::ERROR_ACCESS_DENIED, text)
-        })?;
+        let expanded = references::expand(&lab, &mut for_node, is_dry_run).await;
+        expanded.map_err(LabError::into_refusal)?;
         problems = for_node.unfilled_references("write the path instead");
     }
     if !problems.is_empty() {

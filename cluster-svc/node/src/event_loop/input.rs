@@ -66,6 +66,8 @@ pub enum Input {
     Libraries(oneshot::Sender<BTreeMap<Guid, LibraryVersion>>),
     /// Reload the library of this name for resources that do not run.
     ReloadLibrary(String),
+    /// A warning about a client, for the cluster log.
+    ClientWarning(String),
     /// Queries the injected faults, after changing them.
     Faults {
         change: Option<FaultChange>,

@@ -202,6 +202,11 @@ impl NodeHandle {
         self.send_detached(Input::ReloadLibrary(dll_name));
     }
 
+    /// Writes a warning about a client to the cluster log. Returns at once.
+    pub fn warn_of_client(&self, text: String) {
+        self.send_detached(Input::ClientWarning(text));
+    }
+
     /// Recent notices with their local numbers, oldest first: up to `limit` following number
     /// `after`, or the newest `limit`.
     #[must_use]

@@ -271,8 +271,8 @@ pub fn start(
     }
 
     let history = Arc::new(History::new(MAX_HISTORY_NOTICES));
-    history
-        .restore(engine.state().recent_notices.notices(), local_events::read(&metadata.log_path));
+    let local_events = local_events::read(&metadata.log_path, |text| log.warning("CS", text));
+    history.restore(engine.state().recent_notices.notices(), local_events);
     let records =
         Arc::new(HistoryRecords::new(&identity.name, identity.incarnation, force_quorum, clock));
     let load_stats: Arc<LoadStats> = Arc::default();

@@ -24,13 +24,27 @@ pub(super) fn append(log: &Path, event: &Notice) -> io::Result<()> {
     events.file.flush()
 }
 
-/// Reads the events, oldest first, and skips whatever is damaged.
-pub(crate) fn read(log: &Path) -> Vec<Notice> {
+/// Reads the events, oldest first. Whatever is unreadable is skipped, and described to `report`.
+pub(crate) fn read(log: &Path, mut report: impl FnMut(String)) -> Vec<Notice> {
     let mut events = Vec::new();
-    for name in [OLD_FILE_NAME, FILE_NAME] {
-        let bytes = std::fs::read(log.with_file_name(name)).unwrap_or_default();
-        let lines = bytes.split(|byte| *byte == b'\n');
-        events.extend(lines.filter_map(|line| serde_json::from_slice::<Notice>(line).ok()));
+    for path in [OLD_FILE_NAME, FILE_NAME].map(|name| log.with_file_name(name)) {
+        let bytes = std::fs::read(&path).unwrap_or_else(|error| {
+            if error.kind() != io::ErrorKind::NotFound {
+                report(format!("the events in {} cannot be read: {error}", path.display()));
+            }
+            Vec::new()
+        });
+
+        let mut skipped = 0;
+        for line in bytes.split(|byte| *byte == b'\n').filter(|line| !line.is_empty()) {
+            match serde_json::from_slice(line) {
+                Ok(event) => events.push(event),
+                Err(_) => skipped += 1,
+            }
+        }
+        if skipped > 0 {
+            report(format!("damaged events in {} were skipped: {skipped}", path.display()));
+        }
     }
     events
 }
@@ -54,8 +68,10 @@ mod tests {
         }
 
         assert!(log.with_file_name(OLD_FILE_NAME).exists());
-        let times: Vec<Time> = read(&log).iter().map(|event| event.at).collect();
-        assert_eq!(times, [Time(1), Time(2)]);
+        let mut reports = Vec::new();
+        let events = read(&log, |text| reports.push(text));
+        assert_eq!(events.iter().map(|event| event.at).collect::<Vec<_>>(), [Time(1), Time(2)]);
+        assert!(matches!(&reports[..], [text] if text.ends_with("skipped: 1")), "{reports:?}");
         Ok(())
     }
 }

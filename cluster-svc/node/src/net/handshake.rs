@@ -5,8 +5,9 @@
 //! agree on the version and on the secret that they use:
 //!
 //! 1. The caller sends its version and a nonce.
-//! 2. The listener responds with its own nonce and a proof. If the proof is wrong, the caller sends
-//!    nothing more.
+//! 2. The listener responds with its own version, a nonce and a proof. If the versions are equal, the
+//!    digest of its layout follows. If that differs or the proof is wrong, the caller sends nothing
+//!    more.
 //! 3. The caller sends its first message with a proof.
 //!
 //! A proof is an HMAC-SHA-256, keyed with the secret, over the prover's role, both nonces and the
@@ -18,9 +19,9 @@ use hmac::{Hmac, KeyInit, Mac};
 use serde::{Deserialize, Serialize};
 use sha2::Sha256;
 use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt};
+use wolfden_format::{CURRENT, Format};
 
 use super::wire::{self, HandshakeRequest, HandshakeResponse};
-use crate::format::{self, OtherFormat};
 use crate::security::cluster_secret::Secret;
 use crate::security::secret_rotation::Secrets;
 use crate::security::tls::{self, Connection};
@@ -93,8 +94,11 @@ pub enum HandshakeError {
          belongs to a member"
     )]
     WrongSecret,
-    #[error("the other node {0}")]
-    OtherFormat(OtherFormat),
+    #[error(
+        "the other node runs another version of Wolfden (format {0}; this program uses format \
+         {CURRENT}). Install the same version on every node"
+    )]
+    OtherFormat(Format),
     /// Anything else.
     #[error(transparent)]
     Io(#[from] io::Error),
@@ -146,12 +150,17 @@ async fn run_client(
     request: &HandshakeRequest,
 ) -> Result<(HandshakeResponse, Secret), HandshakeError> {
     let nonce = new_nonce();
-    send(stream, &ClientNonce { version: format::VERSION, nonce }).await?;
+    send(stream, &ClientNonce { version: CURRENT.number, nonce }).await?;
     let challenge: Challenge = receive(stream).await?;
-    format::check(challenge.version).map_err(HandshakeError::OtherFormat)?;
+    let is_same_version = challenge.version == CURRENT.number;
+    let digest = if is_same_version { receive(stream).await? } else { None };
+    let format = Format { number: challenge.version, digest };
+    if format != CURRENT {
+        return Err(HandshakeError::OtherFormat(format));
+    }
 
     let transcript = Transcript {
-        version: format::VERSION,
+        version: CURRENT.number,
         caller_nonce: nonce,
         listener_nonce: challenge.nonce,
     };
@@ -190,8 +199,12 @@ async fn run_server(
     let transcript =
         Transcript { version: opening.version, caller_nonce: opening.nonce, listener_nonce: nonce };
     let proof = transcript.prove(secret, Role::Listener, &[]);
-    send(stream, &Challenge { version: format::VERSION, nonce, proof }).await?;
-    format::check(opening.version).map_err(HandshakeError::OtherFormat)?;
+    send(stream, &Challenge { version: CURRENT.number, nonce, proof }).await?;
+    if opening.version != CURRENT.number {
+        let format = Format { number: opening.version, digest: None };
+        return Err(HandshakeError::OtherFormat(format).into());
+    }
+    send(stream, &CURRENT.digest).await?;
 
     let SignedRequest { message, proof } = receive(stream).await?;
     if !transcript.verify(secret, Role::Caller, &message, &proof) {
@@ -280,6 +293,21 @@ mod tests {
     }
 
     #[tokio::test]
+    async fn request_is_not_sent_to_a_listener_with_another_layout() {
+        let (mut client_stream, mut server_stream) = tokio::io::duplex(4096);
+        let challenge = Challenge { version: CURRENT.number, nonce: new_nonce(), proof: [0; 32] };
+        let digest = CURRENT.digest.map(|digest| !digest);
+        send(&mut server_stream, &challenge).await.expect("sent");
+        send(&mut server_stream, &digest).await.expect("sent");
+
+        let secrets = Secret::generate().into();
+        let error = run_client(&mut client_stream, &secrets, &join_request()).await.err();
+
+        let other = Format { digest, ..CURRENT };
+        assert!(matches!(error, Some(HandshakeError::OtherFormat(found)) if found == other));
+    }
+
+    #[tokio::test]
     async fn tampered_or_reflected_proofs_are_rejected() {
         let secret = Secret::generate();
         let check = async |change: fn(&mut SignedRequest), role: Role, is_accepted: bool| {
@@ -288,14 +316,14 @@ mod tests {
                 let nonce = new_nonce();
                 client_stream
                     .write_all(
-                        &wire::encode(&ClientNonce { version: format::VERSION, nonce })
+                        &wire::encode(&ClientNonce { version: CURRENT.number, nonce })
                             .expect("within the size limit"),
                     )
                     .await?;
                 let challenge: Challenge = receive(&mut client_stream).await?;
                 let listener_nonce = challenge.nonce;
                 let transcript =
-                    Transcript { version: format::VERSION, caller_nonce: nonce, listener_nonce };
+                    Transcript { version: CURRENT.number, caller_nonce: nonce, listener_nonce };
                 let message = postcard::to_vec(&join_request()).expect("within the size limit");
                 let proof = transcript.prove(&secret, role, &message);
                 let mut signed = SignedRequest { message, proof };

@@ -104,7 +104,8 @@ impl Origin {
     }
 
     /// The folder of the node.
-    pub(super) fn folder(&self) -> &Path {
+    #[must_use]
+    pub fn folder(&self) -> &Path {
         &self.folder
     }
 

@@ -24,7 +24,7 @@ use wolfden_engine::state::ClusterCopy;
 use super::copy_detection::{self, Provenance};
 use super::identity::{FILE_NAME, Identity, IdentityError, new_guid};
 use super::node_dirs::{NodeDirs, STORE_DIR};
-use super::{NodeStoreError, StartError, StoreFile, journal, replace_store};
+use super::{NodeStoreError, StartError, StoreFile, journal, replace_store, upgrade};
 use crate::process_files;
 use crate::security::cluster_secret::Secret;
 
@@ -157,7 +157,8 @@ impl CopiedNode {
             return Err(CopiedNodeError::ReplacingStore);
         }
         journal::reset_marker(&folders.store).map_err(NodeStoreError::from)?;
-        let (_, stored) = StoreFile::open(&folders.store, identity.voter)?;
+        let (_, mut stored) = StoreFile::open(&folders.store, identity.voter)?;
+        upgrade::check_replay(&folders.directory, &mut stored)?;
         Ok(CopiedNode { folder: folder.to_owned(), folders, identity, stored })
     }
 

@@ -12,10 +12,10 @@ use serde::{Deserialize, Serialize};
 use wolfden_api::{Guid, NodeId};
 use wolfden_engine::Lineage;
 use wolfden_engine::replica::VoterId;
+use wolfden_format::{CURRENT, Format, UnknownFormat};
 
 use super::copy_detection::Origin;
 use crate::durable_file::replace_file_with;
-use crate::format::{self, OtherFormat};
 use crate::security::cluster_secret::Secret;
 use crate::security::secret_rotation::Secrets;
 
@@ -24,11 +24,17 @@ pub const FILE_NAME: &str = "identity.json";
 /// No identity file is longer, in bytes.
 pub const MAX_BYTES: u64 = 64 << 10;
 
-/// The content of the identity file.
+/// The content of the identity file. The aliases and most defaults are for the files of earlier
+/// releases.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Identity {
+    /// These three are those of [`FileFormat`].
     format: u32,
+    #[serde(default)]
+    layout: Option<u32>,
+    #[serde(default)]
+    release: String,
     pub name: String,
     pub node: NodeId,
     /// Its store's voter id.
@@ -52,19 +58,24 @@ pub struct Identity {
     pub lineage: Lineage,
     /// The newest lineage that another node has reported. While it is newer than `lineage`, the store
     /// is superseded: the node runs nothing and asks to rejoin, also after a restart.
+    #[serde(default)]
     pub reported_lineage: Lineage,
     /// The lineage for which the witness has last refused this node. That does not supersede the
     /// store, which may still form a majority of nodes.
+    #[serde(default)]
     pub witness_lineage: Lineage,
     /// This node forced quorum and so began the lineage.
     pub forced: bool,
     /// This identity's store has been created but not yet moved into place (see
     /// [`crate::store::replace_store`]).
+    #[serde(alias = "is_exchanging")]
     pub is_replacing_store: bool,
     /// Other nodes found that the store was rolled back. It is no longer used, and the node
     /// rejoins.
+    #[serde(alias = "has_forgotten")]
     pub is_rolled_back: bool,
     /// This folder's location, used to detect copies.
+    #[serde(alias = "home")]
     pub origin: Option<Origin>,
     /// Where this node listened last for other nodes.
     pub address: String,
@@ -87,8 +98,12 @@ pub struct Identity {
 
 /// The part of the identity file that all versions share.
 #[derive(Deserialize)]
-struct FileVersion {
+struct FileFormat {
     format: u32,
+    /// The digest of the layout.
+    layout: Option<u32>,
+    /// The version of the program that has written the file.
+    release: Option<String>,
 }
 
 /// Why the identity cannot be loaded or saved.
@@ -100,8 +115,12 @@ pub enum IdentityError {
     /// The file exists but is invalid.
     #[error("{path} is damaged ({defect})")]
     Damaged { path: PathBuf, defect: IdentityDefect },
-    #[error("the node in {directory} {format}")]
-    OtherFormat { directory: PathBuf, format: OtherFormat },
+    #[error("the node in {directory}{} {format}", last_run_by(.release.as_deref()))]
+    OtherFormat { directory: PathBuf, format: UnknownFormat, release: Option<String> },
+}
+
+fn last_run_by(release: Option<&str>) -> String {
+    release.map(|release| format!(", which Wolfden {release} ran last,")).unwrap_or_default()
 }
 
 /// What is wrong with an identity file.
@@ -135,7 +154,9 @@ impl Identity {
         let mut peers = membership.peers.clone();
         peers.remove(&membership.node);
         Identity {
-            format: format::VERSION,
+            format: CURRENT.number,
+            layout: CURRENT.digest,
+            release: env!("CARGO_PKG_VERSION").to_owned(),
             name,
             node: membership.node,
             voter: membership.voter,
@@ -180,11 +201,10 @@ impl Identity {
         let text = fs::read(&path).map_err(io_error)?;
 
         // Another version may have other fields, so its file would look damaged.
-        let version: FileVersion =
+        let FileFormat { format: number, layout: digest, release } =
             serde_json::from_slice(&text).map_err(|error| damaged(IdentityDefect::Json(error)))?;
-        format::check(version.format).map_err(|format| IdentityError::OtherFormat {
-            directory: directory.to_owned(),
-            format,
+        Format { number, digest }.earlier_release().map_err(|format| {
+            IdentityError::OtherFormat { directory: directory.to_owned(), format, release }
         })?;
 
         let identity: Identity =
@@ -193,11 +213,15 @@ impl Identity {
         Ok(Some(identity))
     }
 
-    /// Writes the file, recording its own file id in it. Durable on return.
+    /// Writes the file in the current format, recording its own file id in it. Durable on return.
     ///
     /// # Errors
     /// [`IdentityError::Io`]; the former content is still there.
     pub fn save(&mut self, directory: &Path) -> Result<(), IdentityError> {
+        self.format = CURRENT.number;
+        self.layout = CURRENT.digest;
+        env!("CARGO_PKG_VERSION").clone_into(&mut self.release);
+
         let path = directory.join(FILE_NAME);
         let content = |file: &Metadata| {
             if let Some(origin) = &mut self.origin {
@@ -271,8 +295,8 @@ impl Identity {
     }
 }
 
-/// Refuses a node's folder that another version has written. Call it before changing anything
-/// there.
+/// Refuses a node's folder whose format this program does not know. Call it before changing
+/// anything there.
 ///
 /// # Errors
 /// Only [`IdentityError::OtherFormat`].

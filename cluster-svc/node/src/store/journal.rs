@@ -12,6 +12,9 @@
 //! distinguish this from corruption, a side file (the sync marker) records the journal's length
 //! after each sync. That file is not synced: it may lag but is never ahead. Locking it locks the
 //! journal.
+//!
+//! The journal of an earlier release has the same framing. Its contents are converted as they are
+//! read, and nothing is ever appended to it.
 
 use std::fs::{File, TryLockError};
 use std::io;
@@ -21,16 +24,17 @@ use std::path::{Path, PathBuf};
 use clusreg::store::StoreError;
 use serde::{Deserialize, Serialize};
 use wolfden_engine::replica::{StoredState, VoterId, Write};
+use wolfden_format::{CURRENT, Format, ReadError, Reader};
 use wolfden_os::atomic_files::UnlockOnDrop;
-
-use crate::format::{self, OtherFormat};
 
 /// File names: the journal, its replacement while that is written, and the sync marker.
 const JOURNAL_FILE: &str = "journal";
 const NEW_JOURNAL_FILE: &str = "journal.new";
 const MARKER_FILE: &str = "journal.synced";
-/// The file begins with this text and the format version in decimal.
+/// The file begins with a line of this text and its format.
 const MAGIC_PREFIX: &str = "wolfden journal ";
+/// How a journal of format 1 begins instead. The header's length follows without a line break.
+const MAGIC_OF_FORMAT_1: &[u8] = b"wolfden journal 2";
 /// Space reserved for the header.
 const HEADER_BYTES: usize = 64;
 /// Length and checksum, before each frame.
@@ -43,6 +47,7 @@ pub(super) struct Journal {
     folder: PathBuf,
     file: File,
     marker_file: UnlockOnDrop,
+    format: Format,
     header: Header,
     /// The offset of the next frame, and the end of the preallocated space.
     end: u64,
@@ -71,6 +76,7 @@ struct SyncMarker {
 
 /// The parsed contents of a journal file.
 struct Contents {
+    format: Format,
     header: Header,
     stored: StoredState,
     end: u64,
@@ -91,7 +97,7 @@ impl Journal {
             folder,
             file,
             marker_file,
-            Contents { header, stored: StoredState::empty(), end, last_checksum },
+            Contents { format: CURRENT, header, stored: StoredState::empty(), end, last_checksum },
         );
 
         journal.write_marker()?;
@@ -128,12 +134,13 @@ impl Journal {
         marker_file: UnlockOnDrop,
         contents: Contents,
     ) -> Journal {
-        let Contents { header, end, last_checksum, .. } = contents;
+        let Contents { format, header, end, last_checksum, .. } = contents;
         // Bytes after the end may be stale, so space is preallocated again.
         Journal {
             folder: folder.to_owned(),
             file,
             marker_file,
+            format,
             header,
             end,
             allocated: end,
@@ -149,7 +156,7 @@ impl Journal {
         self.poison_on_error(|journal| {
             let has_snapshot =
                 writes.iter().any(|write| matches!(write, Write::Snapshot(_) | Write::Compact(_)));
-            if !has_snapshot {
+            if !has_snapshot && journal.format == CURRENT {
                 journal.last_checksum =
                     encode_frame(journal.last_checksum, writes, &mut journal.buffer);
                 return Ok(());
@@ -162,6 +169,7 @@ impl Journal {
             journal.header.generation += 1;
             (journal.file, journal.end, journal.last_checksum) =
                 rewrite(&journal.folder, journal.header, &stored)?;
+            journal.format = CURRENT;
             journal.allocated = journal.end;
             journal.write_marker()
         })
@@ -232,23 +240,24 @@ impl SyncMarker {
     }
 }
 
-/// The first bytes of a journal of this version.
-fn magic() -> Vec<u8> {
-    format!("{MAGIC_PREFIX}{}\n", format::VERSION).into_bytes()
+/// The format of the journal in this folder. If there is no journal, or it states no format,
+/// [`Journal::open`] reports that.
+pub(super) fn read_format(folder: &Path) -> Option<Format> {
+    let mut start = [0; HEADER_BYTES];
+    File::open(folder.join(JOURNAL_FILE)).ok()?.read_exact_at(&mut start, 0).ok()?;
+    split_format(&start).map(|(format, _)| format)
 }
 
-/// Refuses a journal of another version. One without a readable version is left for
-/// [`Journal::open`] to report.
-pub(super) fn check_format(folder: &Path) -> Result<(), OtherFormat> {
-    read_format(folder).map_or(Ok(()), format::check)
-}
-
-fn read_format(folder: &Path) -> Option<u32> {
-    let mut header = [0; HEADER_BYTES];
-    File::open(folder.join(JOURNAL_FILE)).ok()?.read_exact_at(&mut header, 0).ok()?;
-    let rest = header.strip_prefix(MAGIC_PREFIX.as_bytes())?;
-    let digits = rest.split(|byte| !byte.is_ascii_digit()).next()?;
-    str::from_utf8(digits).ok()?.parse().ok()
+/// Splits the start of a journal into its format and what follows that.
+fn split_format(start: &[u8]) -> Option<(Format, &[u8])> {
+    if let Some(rest) = start.strip_prefix(MAGIC_OF_FORMAT_1)
+        && !rest.first()?.is_ascii_digit()
+    {
+        return Some((Format { number: 1, digest: None }, rest));
+    }
+    let line = start.strip_prefix(MAGIC_PREFIX.as_bytes())?;
+    let end = line.iter().position(|byte| *byte == b'\n')?;
+    Some((Format::parse(str::from_utf8(&line[..end]).ok()?)?, &line[end + 1..]))
 }
 
 /// Fails if the journal is shorter than the sync marker says was durable.
@@ -368,7 +377,7 @@ fn rewrite(
     header: Header,
     stored: &StoredState,
 ) -> Result<(File, u64, u32), StoreError> {
-    let mut bytes = magic();
+    let mut bytes = format!("{MAGIC_PREFIX}{CURRENT}\n").into_bytes();
     let header = postcard::to_vec(&header).expect("the header is serializable");
     let checksum = crc32fast::hash(&header);
     bytes.push(u8::try_from(header.len()).unwrap_or(0));
@@ -430,11 +439,11 @@ fn read_contents(folder: &Path, file: &File) -> Result<Contents, StoreError> {
     file.read_exact_at(&mut bytes, 0).map_err(io_error("reading", &path))?;
 
     // The file begins with the magic text, the header's length, the header and its checksum.
-    let after_magic =
-        bytes.get(..HEADER_BYTES).and_then(|start| start.strip_prefix(magic().as_slice()));
-    let (size, rest) = after_magic
-        .and_then(<[u8]>::split_first)
-        .ok_or_else(|| damaged("its journal has no header"))?;
+    let no_header = || damaged("its journal has no header");
+    let (format, rest) = bytes.get(..HEADER_BYTES).and_then(split_format).ok_or_else(no_header)?;
+    let release = format.earlier_release().map_err(|error| damaged(&format!("it {error}")))?;
+    let reader = release.map(Reader::new);
+    let (size, rest) = rest.split_first().ok_or_else(no_header)?;
     let (header_bytes, rest) = rest
         .split_at_checked(usize::from(*size))
         .ok_or_else(|| damaged("its header is cut off"))?;
@@ -443,15 +452,19 @@ fn read_contents(folder: &Path, file: &File) -> Result<Contents, StoreError> {
         return Err(damaged("the header of its journal is unreadable"));
     }
     let header: Header = postcard::from_bytes(header_bytes)
-        .map_err(|_| damaged("the header of its journal is of another version"))?;
+        .map_err(|_| damaged("the header of its journal cannot be decoded"))?;
 
+    let unconverted =
+        |error: ReadError| damaged(&format!("its journal has format {format}, but {error}"));
     let mut stored = StoredState::empty();
     let mut end = HEADER_BYTES;
     let mut last_checksum = checksum;
     while let Some((content, checksum)) = next_frame(&bytes[end..], last_checksum) {
-        // The checksum matches, so a decoding error means another format.
-        let writes: Vec<Write> = postcard::from_bytes(content)
-            .map_err(|_| damaged("its journal was written by another version"))?;
+        let writes: Vec<Write> = match &reader {
+            Some(reader) => reader.read_list("Write", content).map_err(unconverted)?,
+            None => postcard::from_bytes(content)
+                .map_err(|_| damaged("a frame of its journal cannot be decoded"))?,
+        };
         stored.write(&writes);
         end += FRAME_HEADER_BYTES + content.len();
         last_checksum = checksum;
@@ -459,7 +472,10 @@ fn read_contents(folder: &Path, file: &File) -> Result<Contents, StoreError> {
     if end == HEADER_BYTES {
         return Err(damaged("the first frame of its journal is unreadable"));
     }
-    Ok(Contents { header, stored, end: end as u64, last_checksum })
+    if let Some(reader) = &reader {
+        reader.convert_store(&mut stored).map_err(unconverted)?;
+    }
+    Ok(Contents { format, header, stored, end: end as u64, last_checksum })
 }
 
 /// The payload and checksum of the frame at the start of `bytes`, if it is intact.

@@ -1,6 +1,6 @@
 //! A copy of the cluster registry in sled, next to the journal, for
-//! `cluster registry export --dir`. It is written with each snapshot and when the service stops,
-//! and can be read when the journal cannot.
+//! `cluster registry export --dir`. It is written with each snapshot, also that of a clean stop,
+//! and can be read when the journal cannot. An upgrade checks its replay against it.
 //!
 //! The node does not depend on it, so it has its own thread: a full disk or a corrupt copy never
 //! delays the node's acknowledgements.
@@ -137,15 +137,9 @@ fn copy_files(from: &Path, to: &Path) -> io::Result<()> {
     Ok(())
 }
 
-/// The state whose registry is to be copied.
-pub(super) enum ExportSource {
-    Snapshot(RaftSnapshot),
-    State(Arc<ClusterState>),
-}
-
 /// A handle to the export thread, which exits when this is dropped.
 pub(super) struct RegistryExporter {
-    latest: Arc<Mutex<Option<ExportSource>>>,
+    latest: Arc<Mutex<Option<RaftSnapshot>>>,
     wake: SyncSender<()>,
     exited: Receiver<()>,
 }
@@ -156,7 +150,7 @@ impl RegistryExporter {
     /// # Errors
     /// When the thread cannot be spawned.
     pub(super) fn start(folder: PathBuf, log: LogWriter) -> io::Result<RegistryExporter> {
-        let latest: Arc<Mutex<Option<ExportSource>>> = Arc::default();
+        let latest: Arc<Mutex<Option<RaftSnapshot>>> = Arc::default();
         let (wake, wakeups) = sync_channel(1);
         let (exit_guard, exited) = sync_channel(0);
         let pending = Arc::clone(&latest);
@@ -169,10 +163,10 @@ impl RegistryExporter {
                 let clock = Clock::start();
                 while wakeups.recv_timeout(pause.saturating_sub(clock.elapsed())).is_ok() {}
 
-                let source = pending.lock().unwrap_or_else(PoisonError::into_inner).take();
+                let snapshot = pending.lock().unwrap_or_else(PoisonError::into_inner).take();
                 let started = Clock::start();
-                if let Some(source) = source
-                    && let Err(error) = write_copy(&folder, source)
+                if let Some(snapshot) = snapshot
+                    && let Err(error) = write_copy(&folder, &snapshot)
                 {
                     log.warning(
                         "DM",
@@ -189,8 +183,8 @@ impl RegistryExporter {
     }
 
     /// Schedules the export of this state, replacing one that is still pending.
-    pub(super) fn write(&self, source: ExportSource) {
-        *self.latest.lock().unwrap_or_else(PoisonError::into_inner) = Some(source);
+    pub(super) fn write(&self, snapshot: RaftSnapshot) {
+        *self.latest.lock().unwrap_or_else(PoisonError::into_inner) = Some(snapshot);
         // A full channel means that a wakeup is pending already.
         let _ = self.wake.try_send(());
     }
@@ -217,11 +211,8 @@ enum ExportError {
 
 /// Updates the copy in the store folder `folder`. sled is closed again, because it takes more
 /// memory than the rest of a node.
-fn write_copy(folder: &Path, source: ExportSource) -> Result<(), ExportError> {
-    let state = match source {
-        ExportSource::Snapshot(snapshot) => Arc::new(ClusterState::from_bytes(&snapshot.data)?),
-        ExportSource::State(state) => state,
-    };
+fn write_copy(folder: &Path, snapshot: &RaftSnapshot) -> Result<(), ExportError> {
+    let state = ClusterState::from_bytes(&snapshot.data)?;
     let position = postcard::to_vec(&(state.applied, state.at))?;
     let folder = OpenFolder::open(folder)?;
     let mut copy = open_copy(&folder.path.join(SLED_DIR))?;
@@ -267,13 +258,14 @@ mod tests {
 
     const VOTER: VoterId = VoterId(1);
 
-    fn state_with_name(name: &str) -> ClusterState {
+    fn snapshot_with_name(name: &str) -> RaftSnapshot {
         let mut state = ClusterState::empty();
         let batch = wolfden_api::registry::Batch::at("")
             .set_value("ClusterName", wolfden_api::registry::Value::sz(name));
         state.hive.apply(&batch, clusreg::FileTime(1)).expect("valid batch");
         (state.applied, state.at) = (7, Time(9_000));
-        state
+        let data = state.to_bytes().into();
+        RaftSnapshot { index: 7, term: 1, voters: Voters::new(&[1], &[]), data }
     }
 
     /// The folder of a node with an empty journal, and its store.
@@ -288,9 +280,7 @@ mod tests {
         let exporter =
             RegistryExporter::start(store.to_owned(), LogWriter::silent()).expect("thread spawned");
         for name in names {
-            let data = state_with_name(name).to_bytes().into();
-            let snapshot = RaftSnapshot { index: 7, term: 1, voters: Voters::new(&[1], &[]), data };
-            exporter.write(ExportSource::Snapshot(snapshot));
+            exporter.write(snapshot_with_name(name));
         }
         assert!(exporter.finish());
     }
@@ -314,8 +304,7 @@ mod tests {
         let (file, _) = StoreFile::open(&store, VOTER).expect("opened");
         let running = Store::start(file, LogWriter::silent()).expect("thread spawned");
         assert!(matches!(read_name(&node), Err(RegistryCopyError::Running)));
-        running.export_registry(Arc::new(state_with_name("NEW")));
-        running.close();
+        running.close(Some(snapshot_with_name("NEW")));
         assert_eq!(read_name(&node).expect("a copy"), "NEW");
         let copy = RegistryCopy::read(node.path()).expect("a copy");
         assert_eq!((copy.applied, copy.at), (7, Time(9_000)));

@@ -20,7 +20,7 @@ use wolfden_engine::state::{ClusterCopy, Inconsistency, LogBatch, Replay};
 
 use super::identity::{Identity, IdentityError};
 use super::node_dirs::NodeDirs;
-use super::{StartError, fork_cluster, journal, replace_store};
+use super::{StartError, fork_cluster, journal, replace_store, upgrade};
 
 /// Why a node's folder cannot be read or repaired.
 #[derive(Debug, thiserror::Error)]
@@ -152,7 +152,9 @@ impl Salvage {
     /// # Errors
     /// On a disk error.
     pub fn rebuild_cluster(self, others: &[PathBuf]) -> Result<(), RepairError> {
-        let Salvage { folders, mut identity, stored, .. } = self;
+        let Salvage { folders, mut identity, mut stored, .. } = self;
+        upgrade::check_replay(&folders.directory, &mut stored).map_err(StartError::from)?;
+
         // The new lineage must exceed that of every other node, one of which may have been forced
         // since this one ran.
         let other_identities =
@@ -185,7 +187,7 @@ impl Salvage {
 /// Why an intact entry of the journal cannot be used.
 #[derive(Debug, thiserror::Error)]
 enum ReplayError {
-    #[error("it cannot be decoded; a newer version may have written it")]
+    #[error("it cannot be decoded")]
     Undecodable,
     #[error(transparent)]
     Inconsistent(#[from] Inconsistency),

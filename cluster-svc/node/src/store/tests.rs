@@ -93,17 +93,14 @@ fn store_of_another_voter_is_refused() {
 
 #[test]
 fn store_of_another_format_is_refused_with_advice_and_left_as_it_is() {
-    for version in [2, crate::format::VERSION * 10] {
+    for (format, advice) in [("3", "`cluster export"), ("200-0000000a", "Install that release")] {
         let folder = tempfile::tempdir().expect("temp dir");
-        let content = format!("wolfden journal {version:<100}");
+        let content = format!("wolfden journal {format}\n{:100}", "");
         std::fs::write(folder.path().join("journal"), &content).expect("written");
         let error = StoreFile::open(folder.path(), VOTER).map(|_| ()).expect_err(&content);
         assert!(!error.is_corruption(), "rebuilding the node would not help");
         let message = error.to_string();
-        assert!(
-            message.contains("`cluster export") && message.contains("`cluster apply"),
-            "{message}"
-        );
+        assert!(message.contains(advice), "{message}");
         assert_eq!(std::fs::read_dir(folder.path()).expect("listed").count(), 1);
         assert_eq!(std::fs::read_to_string(folder.path().join("journal")).expect("read"), content);
     }
@@ -141,7 +138,7 @@ async fn write_failure_stops_the_service_with_event_1080() {
         .wait_for(|progress| progress.failure.is_some())
         .await
         .expect("failure is reported");
-    store_thread.close();
+    store_thread.close(None);
     log_thread.finish();
     let log = std::fs::read_to_string(log_file).expect("written");
     assert!(log.contains("the service is stopping") && log.contains("(event 1080)"), "{log}");
@@ -169,7 +166,7 @@ async fn hung_registry_export_does_not_block_writes() {
             .expect("no timeout")
             .expect("store thread is alive");
     }
-    store.close();
+    store.close(None);
     // Unblock the export thread so that it can exit.
     std::fs::File::options().write(true).open(&pipe).expect("FIFO has a reader");
 }

@@ -20,10 +20,10 @@ use serde::{Deserialize, Serialize};
 use wolfden_api::Guid;
 use wolfden_engine::replica::{StoredState, VoterId, Write};
 use wolfden_engine::{DeviceRecord, DeviceRecords, WitnessObservation};
+use wolfden_format::{CURRENT, Format, ReadError, Reader};
 
 use super::device::{DeviceError, Owner};
 use crate::blob::Account;
-use crate::format;
 
 const RESERVATION: &str = "reservation";
 const VOTE: &str = "vote";
@@ -44,13 +44,37 @@ pub(super) struct CloudDevice {
 
 /// The content of `<id>.vote`.
 #[derive(Default, Serialize, Deserialize)]
-struct Vote {
+pub struct Vote {
     epoch: u64,
     /// The last host heartbeat, and its epoch.
     heartbeat: Option<(u64, DeviceRecord)>,
     /// A newer lineage discards these, because two lineages may give their witnesses the same id.
     stores: BTreeMap<VoterId, StoredState>,
     owner: Owner,
+}
+
+/// What a blob holds after its format.
+trait Content: Default + DeserializeOwned {
+    /// Reads what an earlier release has written.
+    fn convert(reader: &Reader, bytes: &[u8]) -> Result<Self, ReadError>;
+}
+
+impl Content for Vote {
+    fn convert(reader: &Reader, bytes: &[u8]) -> Result<Vote, ReadError> {
+        reader.read("Vote", bytes)
+    }
+}
+
+impl Content for ReservationVersion {
+    fn convert(reader: &Reader, bytes: &[u8]) -> Result<ReservationVersion, ReadError> {
+        reader.read("ReservationVersion", bytes)
+    }
+}
+
+impl Content for Vec<DeviceRecord> {
+    fn convert(reader: &Reader, bytes: &[u8]) -> Result<Vec<DeviceRecord>, ReadError> {
+        reader.read_list("DeviceRecord", bytes)
+    }
 }
 
 /// The witness's store while this node has the lease.
@@ -175,18 +199,18 @@ impl CloudDevice {
     }
 
     /// The ETag and the content of a blob; no ETag and the default if it does not exist.
-    fn read<T: Default + DeserializeOwned>(
-        &self,
-        extension: &str,
-    ) -> Result<(Option<String>, T), DeviceError> {
+    fn read<T: Content>(&self, extension: &str) -> Result<(Option<String>, T), DeviceError> {
         let name = self.blob_name(extension)?;
         let Some(blob) = self.account.get(&name)? else { return Ok((None, T::default())) };
 
-        let damaged = |_| DeviceError::DamagedBlob(name.clone());
-        let (version, content) = postcard::take_from_bytes(&blob.content).map_err(damaged)?;
-        format::check(version)
-            .map_err(|format| DeviceError::OtherFormat { name: name.clone(), format })?;
-        Ok((Some(blob.etag), postcard::from_bytes(content).map_err(damaged)?))
+        let damaged = || DeviceError::DamagedBlob(name.clone());
+        let (format, bytes) = Format::take_from_bytes(&blob.content).ok_or_else(damaged)?;
+        let content = match format.earlier_release() {
+            Ok(None) => postcard::from_bytes(bytes).map_err(|_| damaged())?,
+            Ok(Some(release)) => T::convert(&Reader::new(release), bytes).map_err(|_| damaged())?,
+            Err(format) => return Err(DeviceError::OtherFormat { name, format }),
+        };
+        Ok((Some(blob.etag), content))
     }
 
     /// Writes a blob under the conditions of [`Account::put`]. Returns the new ETag, or `None` if
@@ -203,7 +227,7 @@ impl CloudDevice {
 }
 
 fn encode(content: &impl Serialize) -> Vec<u8> {
-    postcard::to_vec(&(format::VERSION, content)).expect("a vector takes any data")
+    [CURRENT.to_bytes(), postcard::to_vec(content).expect("a vector takes any data")].concat()
 }
 
 impl CloudStore {
@@ -262,7 +286,7 @@ mod tests {
 
     use super::*;
 
-    /// The bytes are written by hand from postcard's specification, and must never change.
+    /// The bytes are written by hand from postcard's specification.
     #[test]
     fn vote_blob_keeps_its_layout() {
         let record = DeviceRecord {
@@ -277,10 +301,10 @@ mod tests {
         let owner = Owner { cluster: Guid(8), lineage };
         let vote = Vote { epoch: 7, heartbeat: Some((6, record)), stores, owner };
         let (format_and_epoch, heartbeat, one_voter, empty_store) =
-            ([format::VERSION as u8, 7], [1, 6, 2, 1, 3, 0xac, 2, 1], [1, 9], [0; 10]);
+            ([CURRENT.to_bytes(), vec![7]].concat(), [1, 6, 2, 1, 3, 0xac, 2, 1], [1, 9], [0; 10]);
         let expected =
             [&format_and_epoch[..], &heartbeat[..], &one_voter[..], &empty_store[..], &[8, 4, 5]]
                 .concat();
-        assert_eq!(encode(&vote), expected, "a new layout needs a new format::VERSION");
+        assert_eq!(encode(&vote), expected);
     }
 }

@@ -40,11 +40,11 @@ use wolfden_api::codes::win32;
 use wolfden_api::{Guid, NodeId, Refusal};
 use wolfden_engine::replica::{StoredState, VoterId};
 use wolfden_engine::{DeviceRecord, DeviceRecords, Lineage, WitnessObservation};
+use wolfden_format::UnknownFormat;
 use wolfden_os::atomic_files::{self, publish_new};
 
 use super::location::LocationError;
 use crate::blob::BlobError;
-use crate::format::OtherFormat;
 use crate::store::{NodeStoreError, StoreFile, journal};
 
 /// How many times copying a store is tried: its owner may have been writing meanwhile.
@@ -129,13 +129,10 @@ pub(super) enum DeviceError {
     Blob(#[from] BlobError),
     #[error("another node has taken the lease of the cloud witness, or its blob was removed")]
     LeaseLost,
-    #[error(
-        "the blob {0} is damaged or of a newer version; delete the resource and set the cloud \
-         witness again"
-    )]
+    #[error("the blob {0} is damaged; delete the resource and set the cloud witness again")]
     DamagedBlob(String),
     #[error("the blob {name} {format}")]
-    OtherFormat { name: String, format: OtherFormat },
+    OtherFormat { name: String, format: UnknownFormat },
     #[error(
         "the cloud witness has no access key in this cluster; set one with `cluster quorum set \
          --cloud-witness`"
@@ -203,8 +200,11 @@ pub(super) struct Claim {
     pub(super) epoch: u64,
     /// The node that made the claim.
     host: NodeId,
+    /// Claims of format 12 and earlier have neither this nor `other_owners`.
+    #[serde(default)]
     owner: Owner,
     /// The last owner from each other cluster that has used this folder, as a copy of a cluster may.
+    #[serde(default)]
     other_owners: Vec<Owner>,
     /// Differs for every claim.
     key: String,
@@ -547,8 +547,8 @@ impl Device {
 
     fn voter_folder(&self, voter: VoterId) -> PathBuf {
         let Owner { lineage, .. } = self.owner;
-        let suffix =
-            if lineage == Lineage::default() { String::new() } else { format!("-{lineage}") };
+        // The releases that counted lineages did not name them here.
+        let suffix = if lineage.is_timed() { format!("-{lineage}") } else { String::new() };
         self.folder.join(format!("voter-{}{suffix}", voter.0))
     }
 

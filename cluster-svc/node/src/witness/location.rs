@@ -72,6 +72,7 @@ pub(crate) struct DeviceSpec {
     pub(super) resource: Guid,
     device: DeviceKind,
     path: String,
+    lacks_resource_folder: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -95,7 +96,8 @@ impl DeviceSpec {
         } else {
             DeviceKind::Other
         };
-        DeviceSpec { resource, device, path: location.folder.clone() }
+        let lacks_resource_folder = location.lacks_resource_folder;
+        DeviceSpec { resource, device, path: location.folder.clone(), lacks_resource_folder }
     }
 
     /// The folder of the witness's store. The device has to be there, the folder need not.
@@ -108,7 +110,8 @@ impl DeviceSpec {
         let id = self.resource.to_string();
         Ok(match &self.device {
             DeviceKind::Disk(selector) => {
-                device::disk_folder(shared_dir, selector)?.join(self.relative_path()?).join(id)
+                let folder = device::disk_folder(shared_dir, selector)?.join(self.relative_path()?);
+                if self.lacks_resource_folder { folder } else { folder.join(id) }
             }
             DeviceKind::Share { path } => {
                 device::share_folder(shared_dir, path, &id)?.join(self.relative_path()?)

@@ -1,9 +1,12 @@
 //! The leader's duties: proposing entries, declaring nodes down, fencing them, maintaining the set
 //! of voters and firing timers.
 
+use std::collections::VecDeque;
+
 use clusreg::VecMap;
 use wolfden_api::{Millis, NodeId, Time, Witness};
 
+use crate::RequestId;
 use crate::consensus::clock::LeaderClock;
 use crate::consensus::proposals::{PendingRequests, ProposalQueue};
 use crate::consensus::replicas::Replicas;
@@ -14,7 +17,7 @@ use crate::membership::peers::Peers;
 use crate::membership::{Membership, fence_length};
 use crate::replica::{MAX_PROPOSAL_BYTES, Replica, VoterChange, VoterId};
 use crate::state::limits::MAX_CLOCK_SKEW;
-use crate::state::{Command, LogBatch, NodeCommand, NodeState, Removal, Timers};
+use crate::state::{Command, LogBatch, NodeCommand, NodeState, Proposal, Removal, Timers};
 use crate::witness::reach::limit_health;
 
 /// The state of a leader. It exists only while one voter on this node leads in one term.
@@ -34,6 +37,8 @@ pub(super) struct Leadership {
     timeouts_applied: Option<(u64, Time)>,
     voter_changes: VoterChanges,
     in_flight: InFlight,
+    /// The parts of this node's state that an upgrade has yet to propose, once they were encoded.
+    upgrade_commands: Option<VecDeque<Command>>,
 }
 
 /// The leader's own proposals that are not applied yet (by request sequence number), so that each
@@ -62,6 +67,7 @@ impl Leadership {
             timeouts_applied: None,
             voter_changes: VoterChanges::default(),
             in_flight: InFlight::default(),
+            upgrade_commands: None,
         }
     }
 
@@ -282,6 +288,10 @@ impl Leadership {
         if !contact.may_grant_leases() {
             return None;
         }
+        // Nothing may change between the state that an upgrade sends and its adoption.
+        if cx.state().is_upgrading() {
+            return None;
+        }
 
         let health = contact.witness_health(self.clock.set_at(), witness_lost_at);
         let health = limit_health(health, cx.state(), &cx.reach_reports);
@@ -295,6 +305,10 @@ impl Leadership {
         queue: &mut ProposalQueue,
         replicas: &mut Replicas,
     ) {
+        if cx.state().is_upgrading() {
+            return self.propose_upgrade(cx, peers, replicas);
+        }
+
         while !queue.is_empty()
             && self.clock.may_stamp_entries(cx, peers)
             && replicas.leading().is_some_and(Replica::can_take_proposals)
@@ -315,6 +329,28 @@ impl Leadership {
                 queue.clear();
                 return;
             }
+        }
+    }
+
+    /// Proposes this node's state for every node to adopt (`state::upgrade`). It has applied the
+    /// whole log by then, and proposes nothing else until the last part has been applied.
+    fn propose_upgrade(&mut self, cx: &Context, peers: &Peers, replicas: &mut Replicas) {
+        if cx.state().applied < self.start_index
+            || !self.clock.may_stamp_entries(cx, peers)
+            || !replicas.leading().is_some_and(Replica::can_take_proposals)
+        {
+            return;
+        }
+
+        let at = self.cluster_time(cx);
+        let commands =
+            self.upgrade_commands.get_or_insert_with(|| cx.state().upgrade_commands().into());
+        let Some(command) = commands.front().cloned() else { return };
+        // Requests are counted from 1, so none waits for this outcome.
+        let id = RequestId { node: cx.node(), incarnation: cx.incarnation(), sequence: 0 };
+        let batch = LogBatch { at, proposals: vec![Proposal { id, done_below: 0, command }] };
+        if replicas.submit(|leading| leading.propose(batch.to_bytes())) {
+            commands.pop_front();
         }
     }
 }

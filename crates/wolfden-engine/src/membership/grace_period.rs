@@ -73,7 +73,8 @@ const DRIFT_DIVISOR: u64 = 16;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DeviceRecord {
     pub node: NodeId,
-    /// The writer's own store, not the witness's.
+    /// The writer's own store, not the witness's. Files of format 9 and earlier lack it.
+    #[serde(default)]
     pub voter: VoterId,
     pub incarnation: u64,
     /// The writer's monotonic time before it wrote.

@@ -144,18 +144,10 @@ impl Replica {
             return Err(ReplicaRefusal::TooLarge { size: data.len(), limit: MAX_SNAPSHOT_BYTES });
         }
 
-        let term = self
-            .raw
-            .store()
-            .term_at(index)
-            .expect("an applied index above the snapshot is in the log");
-        let (_, voters) =
-            self.history.range(..=index).next_back().expect("the history begins at the snapshot");
-        let voters = voters.clone();
+        let snapshot = self.snapshot_at(index, data);
         self.history = self.history.split_off(&index);
-        self.history.insert(index, voters.clone());
+        self.history.insert(index, snapshot.voters.clone());
 
-        let snapshot = RaftSnapshot { index, term, voters, data };
         self.raw.mut_store().compact(snapshot.clone(), self.config.tail_entries.into());
         self.update_has_new_member();
 
@@ -164,6 +156,14 @@ impl Replica {
         self.issued += 1;
         self.out.push(ReplicaOutput::Persist { n: self.issued, writes });
         Ok(())
+    }
+
+    /// A snapshot with `data`, the state at `index`. That entry must be applied and not compacted.
+    pub(crate) fn snapshot_at(&self, index: u64, data: Bytes) -> RaftSnapshot {
+        let term = self.term_at(index).expect("an applied index from the snapshot on has a term");
+        let (_, voters) =
+            self.history.range(..=index).next_back().expect("the history begins at the snapshot");
+        RaftSnapshot { index, term, voters: voters.clone(), data }
     }
 
     /// True when the caller should take a snapshot: the log has grown by `snapshot_entries`, or a

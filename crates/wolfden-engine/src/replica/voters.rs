@@ -20,7 +20,9 @@ pub const MAX_MEMBERS: usize = 130;
 ///
 /// The engine hands out new ids (for example from a counter in the replicated state), the replica
 /// only compares them.
-#[derive(Serialize, Deserialize, Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(
+    Serialize, Deserialize, Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default,
+)]
 pub struct VoterId(pub u64);
 
 impl fmt::Display for VoterId {

@@ -144,8 +144,12 @@ impl ClusterState {
             && batch.proposals.iter().all(|proposal| is_group_local(&proposal.command));
         let before = (!is_local).then(|| self.clone_without_outcomes());
 
+        let is_upgraded = self.receive_upgrade_part(batch);
         let corrected = self.advance_time(batch.at);
         let mut effects = Effects::new(self.applied, self.at);
+        if is_upgraded {
+            self.log_completed_upgrade(&mut effects);
+        }
         if let Some(ahead) = corrected {
             ClusterState::log_time_correction(ahead, &mut effects);
         }
@@ -175,6 +179,7 @@ impl ClusterState {
         self.recent_notices.record(&effects.notices);
         let touched = match before {
             None => Some(effects.settled),
+            Some(_) if is_upgraded => None,
             Some(before) => self.touched_since(&before).map(|touched| &touched | &effects.settled),
         };
         Applied {
@@ -264,6 +269,9 @@ impl ClusterState {
             self.count_state_changes_of_nodes(&nodes);
             outcome
         };
+        if let Err(refusal) = &outcome {
+            self.note_refusal_during_upgrade(&proposal.command, refusal);
+        }
 
         Arc::make_mut(self.outcomes.entry(proposer).or_default()).insert(sequence, outcome.clone());
         outcome

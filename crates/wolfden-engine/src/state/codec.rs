@@ -1,7 +1,7 @@
 //! How the state and the entries of the log are serialized.
 //!
 //! The encoding is postcard, which identifies fields and variants by position. Any change to these
-//! types therefore needs a new format version (CONTRIBUTING.md, "Format versions").
+//! types is therefore a change of the format (CONTRIBUTING.md, "Stored formats").
 //!
 //! Typed configuration and indexes are rebuilt from the registry when a state is read, so a new
 //! field of those needs no new format: it is marked `serde(skip)`.

@@ -13,6 +13,7 @@ use super::HeartbeatSpan;
 use super::admin::import::ImportReport;
 use super::nodes::network_health::LostLink;
 use super::nodes::replacement::JoinClaim;
+use super::upgrade::UpgradePart;
 use crate::replica::VoterId;
 use crate::{Lineage, RequestId};
 
@@ -132,6 +133,8 @@ pub enum NodeCommand {
     SetDiskConnectivity { node: NodeId, is_connected: bool },
     /// A lab was reset: nothing that has happened counts towards a threshold any longer.
     ForgetFailures,
+    /// A part of the state that all nodes adopt after an upgrade.
+    Upgrade(UpgradePart),
 }
 
 /// The circumstances of a [`NodeCommand::NodeDown`].

@@ -118,6 +118,7 @@ impl ClusterState {
             capacity,
             previous_timeouts,
             type_notification,
+            upgrade,
             single_instance_resources,
             dependent_groups,
             volume_groups,
@@ -147,6 +148,7 @@ impl ClusterState {
             && *capacity == other.capacity
             && *previous_timeouts == other.previous_timeouts
             && *type_notification == other.type_notification
+            && *upgrade == other.upgrade
             && *single_instance_resources == other.single_instance_resources
             && *dependent_groups == other.dependent_groups
             && *volume_groups == other.volume_groups

@@ -325,6 +325,8 @@ impl ClusterState {
                 self.set_disk_connectivity(*node, *is_connected)
             }
             NodeCommand::ForgetFailures => self.forget_failures(effects),
+            // `receive_upgrade_part` has taken it, because it replaces the whole state.
+            NodeCommand::Upgrade(_) => Ok(CommandOutput::Done),
             NodeCommand::LinksChanged { lost } => Ok(self.on_links_changed(lost, effects)),
             NodeCommand::MediaChanged { node, disconnected } => {
                 self.on_media_changed(*node, disconnected, effects)

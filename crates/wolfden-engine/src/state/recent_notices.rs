@@ -1,8 +1,7 @@
 //! Recent notices. They are part of the state, so a node has them even after joining or after a
 //! full cluster restart. They also survive force quorum.
 //!
-//! Each notice is kept in serialized form, which is cheap and lets a later version skip those it
-//! cannot read.
+//! Each notice is kept in serialized form, which makes a snapshot cheap.
 
 use bytes::Bytes;
 use clusreg::SharedMap;

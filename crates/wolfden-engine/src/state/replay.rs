@@ -27,6 +27,15 @@ impl Replay {
         Ok(Replay { state, voters: snapshot.voters.clone() })
     }
 
+    fn until(stored: &StoredState, index: u64) -> Result<Replay, StoredStateError> {
+        stored.check()?;
+        let mut replay = Replay::new(&stored.snapshot)?;
+        for entry in stored.entries.iter().take_while(|entry| entry.index <= index) {
+            replay.apply(entry)?;
+        }
+        Ok(replay)
+    }
+
     /// Applies the next entry of the log.
     ///
     /// # Errors
@@ -49,12 +58,7 @@ impl ClusterState {
     /// # Errors
     /// If the store is empty or inconsistent.
     pub fn from_store(stored: &StoredState, index: u64) -> Result<ClusterState, StoredStateError> {
-        stored.check()?;
-        let mut replay = Replay::new(&stored.snapshot)?;
-        for entry in stored.entries.iter().take_while(|entry| entry.index <= index) {
-            replay.apply(entry)?;
-        }
-        Ok(replay.state)
+        Ok(Replay::until(stored, index)?.state)
     }
 
     /// The state that the cluster has if the store of `node` is made authoritative: the snapshot
@@ -90,16 +94,27 @@ impl StoredState {
         // Forcing erases the voter changes from the log, but later commands depend on what they
         // did: a witness is removed by the change that takes its vote. So the committed entries go
         // into the snapshot first.
-        let state = ClusterState::from_store(self, self.hard_state.commit)?;
-        let index = self.hard_state.commit.max(self.snapshot.index);
-        let term = self.term_at(index).expect("a store that was checked has its committed entries");
-        let data = state.to_bytes().into();
-        let snapshot = RaftSnapshot { index, term, voters: self.snapshot.voters.clone(), data };
-
         let mut forced = self.clone();
-        forced.write(&[Write::Compact(snapshot)]);
+        forced.compact(self.hard_state.commit.max(self.snapshot.index), |_| {})?;
         forced.force_sole_voter(voter)?;
         ClusterState::authoritative(&forced, node)?;
         Ok(forced)
+    }
+
+    /// Replaces the log up to `index`, which must be in it and committed, with a snapshot. `change`
+    /// may alter the state first.
+    pub(super) fn compact(
+        &mut self,
+        index: u64,
+        change: impl FnOnce(&mut ClusterState),
+    ) -> Result<(), StoredStateError> {
+        let Replay { mut state, voters } = Replay::until(self, index)?;
+        change(&mut state);
+
+        let term = self.term_at(index).expect("a store that was checked has its committed entries");
+        let data = state.to_bytes().into();
+        self.write(&[Write::Compact(RaftSnapshot { index, term, voters, data })]);
+        self.hard_state.commit = self.hard_state.commit.max(index);
+        Ok(())
     }
 }

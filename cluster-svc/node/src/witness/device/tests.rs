@@ -135,19 +135,19 @@ fn torn_copy_is_retried_then_reported() {
 }
 
 #[test]
-fn store_of_an_obsolete_format_is_refused_with_advice() {
+fn store_of_an_unknown_format_is_refused_with_advice() {
     let (_folder, device) = temp_device();
     let (claim, file, _) = acquire(&device, true).expect("a new store");
     drop(file);
     let journal = device.store_path(VOTER, claim.epoch).join("journal");
     let mut bytes = fs::read(&journal).expect("read");
-    bytes[..18].copy_from_slice(b"wolfden journal 1\n");
+    bytes[..18].copy_from_slice(b"wolfden journal 3\n");
     fs::write(&journal, bytes).expect("written");
     let text = acquire(&device, true)
         .map(|_| ())
         .expect_err("it is not replaced by an empty one")
         .to_string();
-    assert!(text.contains("`cluster export") && text.contains("`cluster apply"), "{text}");
+    assert!(text.contains("unreleased") && text.contains("`cluster export"), "{text}");
 }
 
 #[test]
@@ -270,7 +270,8 @@ fn io_errors_name_the_path() {
 fn older_lineage_neither_claims_the_device_nor_gets_grace() {
     let (_folder, old) = temp_device();
     let voter = VoterId(9);
-    let of_lineage = |cluster, number| {
+    let of_lineage = |cluster, ms: u64| {
+        let number = 1_800_000_000_000 + ms;
         let owner = Owner { cluster: Guid(cluster), lineage: Lineage { number, tie_breaker: 0 } };
         Device { owner, ..old.clone() }
     };

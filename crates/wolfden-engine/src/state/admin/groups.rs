@@ -398,7 +398,7 @@ impl ClusterState {
 impl Group {
     /// A new, empty group, offline on `owner`.
     #[must_use]
-    pub(super) fn new(id: Guid, config: GroupConfig, owner: NodeId) -> Group {
+    pub(in crate::state) fn new(id: Guid, config: GroupConfig, owner: NodeId) -> Group {
         Group {
             id,
             config: config.into(),

@@ -573,7 +573,12 @@ fn set_group_members(batch: Batch, group: Guid, members: &VecSet<Guid>) -> Batch
 }
 
 impl Resource {
-    pub(super) fn new(id: Guid, group: Guid, config: ResourceConfig, at: Time) -> Resource {
+    pub(in crate::state) fn new(
+        id: Guid,
+        group: Guid,
+        config: ResourceConfig,
+        at: Time,
+    ) -> Resource {
         Resource {
             id,
             group,

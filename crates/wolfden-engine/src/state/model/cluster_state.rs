@@ -28,6 +28,7 @@ use crate::state::properties::typed_config::{
     ClusterConfig, GroupConfig, NodeConfig, ResourceConfig, TypeConfig,
 };
 use crate::state::recent_notices::RecentNotices;
+use crate::state::upgrade::Upgrade;
 
 /// The replicated state. See `codec` for its serialization.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -75,6 +76,8 @@ pub struct ClusterState {
     /// The latest type notification, which an [`Update`](crate::state::Update) reports to
     /// notification ports.
     pub type_notification: Option<Arc<TypeNotification>>,
+    /// `None` unless an earlier release has created the cluster.
+    pub upgrade: Option<Arc<Upgrade>>,
     /// Groups by name.
     #[serde(skip)]
     pub(in crate::state) group_names: NameIndex,
@@ -510,6 +513,7 @@ impl ClusterState {
             previous_timeouts: PreviousTimeouts::default(),
             recent_notices: RecentNotices::default(),
             type_notification: None,
+            upgrade: None,
             group_names: NameIndex::default(),
             resource_names: NameIndex::default(),
             single_instance_resources: VecSet::new(),

@@ -102,7 +102,7 @@ impl ClusterState {
     }
 
     /// Removes a node that runs nothing, and every reference to it.
-    fn remove_node(&mut self, id: NodeId, effects: &mut Effects) {
+    pub(in crate::state) fn remove_node(&mut self, id: NodeId, effects: &mut Effects) {
         let name = self.node_name(id);
         self.shutdown.awaited.remove(&id);
         for group in self.groups.values().filter(|group| group.owner == id) {

@@ -253,8 +253,7 @@ impl ClusterState {
     /// The witness, if it is to stay but the registry describes another location for it.
     pub(in crate::state) fn moved_witness(&self) -> Option<&WitnessState> {
         self.quorum.witness.as_ref().filter(|witness| {
-            !witness.is_leaving
-                && witness.location != WitnessLocation::read(&self.hive, witness.resource)
+            !witness.is_leaving && !witness.location.is_stated_in(&self.hive, witness.resource)
         })
     }
 
@@ -279,7 +278,11 @@ impl ClusterState {
     }
 
     /// Marks the current witness as leaving, to be replaced by `successor`.
-    fn replace_witness(&mut self, successor: Option<(Guid, Witness)>, effects: &mut Effects) {
+    pub(in crate::state) fn replace_witness(
+        &mut self,
+        successor: Option<(Guid, Witness)>,
+        effects: &mut Effects,
+    ) {
         self.quorum.successor = successor;
         if let Some(witness) = &mut self.quorum.witness {
             witness.is_leaving = true;
@@ -317,20 +320,15 @@ impl ClusterState {
             return Ok(CommandOutput::Done);
         };
 
-        let model = match Model::from_size(size, kind) {
-            Some(Model::NodeMajority) => return self.set_quorum(None, size, path, effects),
-            Some(model) => model,
-            None if size == LEGACY_SIZE => {
-                let text = "Only a disk can be the sole quorum resource; use node and file share \
-                    majority (size 1024).";
-                return Err(Refusal::new(win32::ERROR_NOT_QUORUM_CLASS, text));
-            }
-            // A size of the quorum log in bytes: the model stays what it is, if it has a witness of
-            // this kind.
-            None if self.quorum.model.witness() == Some(kind) => self.quorum.model,
-            None if kind != Witness::Disk => Model::NodeAndFileShareMajority,
-            None => Model::NodeAndDiskMajority,
-        };
+        if size == LEGACY_SIZE && kind != Witness::Disk {
+            let text = "Only a disk can be the sole quorum resource; use node and file share \
+                majority (size 1024).";
+            return Err(Refusal::new(win32::ERROR_NOT_QUORUM_CLASS, text));
+        }
+        let model = self.model_with_witness(size, kind);
+        if model == Model::NodeMajority {
+            return self.set_quorum(None, size, path, effects);
+        }
 
         let name = self.check_quorum_resource(id)?;
         // A library says only whether it is a disk.
@@ -363,6 +361,18 @@ impl ClusterState {
             .log(Level::Information, Component::Quorum, Some(Subject::Resource(name)), text)
             .change = Some(Change::Model(model));
         Ok(CommandOutput::Done)
+    }
+
+    /// The model that this `MaxQuorumLogSize` and a witness of this kind result in.
+    pub(in crate::state) fn model_with_witness(&self, size: u32, kind: Witness) -> Model {
+        match Model::from_size(size, kind) {
+            Some(model) => model,
+            // A size of the quorum log in bytes: the model stays what it is, if it has a witness of
+            // this kind.
+            None if self.quorum.model.witness() == Some(kind) => self.quorum.model,
+            None if kind != Witness::Disk => Model::NodeAndFileShareMajority,
+            None => Model::NodeAndDiskMajority,
+        }
     }
 
     /// Checks the state of a candidate quorum resource and returns its name. The caller has

@@ -11,12 +11,15 @@ use wolfden_api::object::Object;
 
 /// The settings that locate the witness's store, as they were when its voter was created. Credentials
 /// are not among them.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct WitnessLocation {
     /// `Quorum\Path`: the folder on the device. It is empty for a Cloud Witness, which has none.
     pub folder: String,
     /// The names and values of the properties that select the device. Numbers are in decimal.
     device: Vec<(String, String)>,
+    /// The store is directly in `folder` of a disk, and not in a subfolder for the resource. Format
+    /// 9 and its predecessors put it there.
+    pub lacks_resource_folder: bool,
 }
 
 impl WitnessLocation {
@@ -47,7 +50,13 @@ impl WitnessLocation {
             _ => vec![("Name".to_owned(), hive.sz(&key, "Name").unwrap_or_default())],
         };
         let folder = hive.sz("Quorum", "Path").filter(|_| class != Class::CloudWitness);
-        WitnessLocation { folder: folder.unwrap_or_default(), device }
+        WitnessLocation { folder: folder.unwrap_or_default(), device, lacks_resource_folder: false }
+    }
+
+    /// Whether the registry still describes this location.
+    pub(in crate::state) fn is_stated_in(&self, hive: &Hive, resource: Guid) -> bool {
+        let stated = WitnessLocation::read(hive, resource);
+        self.folder == stated.folder && self.device == stated.device
     }
 
     /// The value of one of the properties that select the device; empty if it is not set.

@@ -1,0 +1,24 @@
+//! Reads the JSON files in a lab's folder.
+
+use std::io::ErrorKind;
+use std::path::Path;
+
+use serde::de::DeserializeOwned;
+
+use crate::error::LabError;
+
+/// `None` only if there is no such file. One that cannot be read is an error, because a default in
+/// its place would be saved over it.
+pub(crate) fn load<T: DeserializeOwned>(path: &Path) -> Result<Option<T>, LabError> {
+    let error = match std::fs::read(path) {
+        Ok(bytes) => match serde_json::from_slice(&bytes) {
+            Ok(content) => return Ok(Some(content)),
+            Err(error) => return Err(LabError::DamagedFile { path: path.to_owned(), error }),
+        },
+        Err(error) => error,
+    };
+    if error.kind() == ErrorKind::NotFound {
+        return Ok(None);
+    }
+    Err(LabError::Directory { path: path.to_owned(), error })
+}
