@@ -232,17 +232,16 @@ impl ClusterState {
         &mut self,
         effects: &mut Effects,
     ) {
-        // The quorum resource alone does start on a paused node.
-        let is_held_up = |resource: &&Resource| !self.is_quorum_resource(resource.id);
+        let is_idle = |r: &Resource| !r.state.is_active() && r.state != ResourceState::Failed;
         let is_stranded = |group: &&Group| {
             let owner = self.nodes.get(&group.owner);
-            let held_up = || self.resources_of(group.id).filter(is_held_up);
             owner.is_some_and(|n| n.state == NodeState::Up && n.paused && !n.leaving)
                 && group.moving.is_none()
                 && !group.held
                 && !self.is_held_by_cold_start(group.id)
-                && held_up().all(|r| !r.state.is_active() && r.state != ResourceState::Failed)
-                && held_up().any(|r| self.is_wanted(r))
+                // The quorum resource alone does start on a paused node.
+                && self.resources_of(group.id).all(|r| is_idle(r) || self.is_quorum_resource(r.id))
+                && self.resources_of(group.id).any(|r| is_idle(r) && self.is_wanted(r))
         };
         let stranded =
             self.in_placement_order(self.groups.values().filter(is_stranded).map(|g| g.id));
