@@ -7,6 +7,7 @@
 //! | module | what it holds |
 //! |---|---|
 //! | [`names`] | name comparison |
+//! | [`secrets`] | which values may be given to other people |
 //! | [`codes`] | control codes and Win32 errors with their names, and control code routing |
 //! | [`checkpoint`] | where registry checkpoints are stored |
 //! | [`device`] | the device that a quorum-capable type arbitrates on |
@@ -35,6 +36,7 @@ pub mod failure_event;
 pub mod fields;
 pub mod flags;
 pub mod names;
+pub mod secrets;
 pub mod simulation;
 
 #[cfg(feature = "messages")]

@@ -15,6 +15,7 @@ use wolfden_api::rpc::Kind;
 use wolfden_engine::state::properties::{self, Timing, common};
 use wolfden_engine::state::{FormType, ImportItem};
 
+use crate::plan::Part;
 use crate::setting::{Setting, Settings};
 
 /// A cluster configuration. Objects of each kind are sorted by name, except for the nodes and
@@ -54,6 +55,10 @@ pub struct Document {
     /// The findings of `cluster dll test` that do not make it fail.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub accepted_findings: Vec<AcceptedFinding>,
+    /// What [`Document::following`] has found to be removed, by object. No file has this.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    #[cfg_attr(test, schema(ignore, value_type = Object))]
+    pub withdrawn: BTreeMap<String, Vec<Part>>,
 }
 
 /// The cluster.
@@ -437,6 +442,13 @@ impl SiteLink {
         let loss =
             (quality.loss_ppm > 0).then(|| format!("{}%", f64::from(quality.loss_ppm) / 1e4));
         SiteLink { sites, latency: time(quality.latency_ms), jitter: time(quality.jitter_ms), loss }
+    }
+
+    /// Whether this is the link between these sites, in either order.
+    #[must_use]
+    pub fn connects(&self, [site, other]: &[impl AsRef<str>; 2]) -> bool {
+        let ([a, b], site, other) = (&self.sites, site.as_ref(), other.as_ref());
+        (same(a, site) && same(b, other)) || (same(b, site) && same(a, other))
     }
 
     /// The delay and the loss as numbers.

@@ -9,6 +9,7 @@
 //! | `from_registry` | a cluster registry as a document: [`export`] |
 //! | `references` | placeholders such as `[[disk NAME]]` |
 //! | `shorten` | leaves out what a reader would assume anyway |
+//! | `secrets` | the values that an export omits |
 //! | `validation` | standalone validation |
 //! | `unknown_names` | names that neither the document nor the cluster defines |
 //! | `defaults` | what a new cluster and a new object are given |
@@ -41,6 +42,7 @@ mod problem_lines;
 mod references;
 pub mod role;
 mod scratch_cluster;
+mod secrets;
 mod serialization;
 mod setting;
 mod shorten;
@@ -60,8 +62,9 @@ pub use findings::{Finding, Findings, Treatment, join_names};
 pub use from_registry::{export, hive_to_document};
 pub use name_references::subkeys;
 pub use new_cluster::{CreationStep, DEFAULT_CLUSTER_NAME, NewCluster, build_cluster};
-pub use plan::{DiffAction, Difference, Plan, Subject, difference, plan};
+pub use plan::{DiffAction, Difference, Part, Plan, Subject, difference, plan};
 pub use references::Reference;
+pub use secrets::{OMITTED, SettingsAt, secrecy_of_value};
 pub use serialization::{Format, ParseError};
 pub use setting::{Setting, SettingError, Settings};
 pub use validation::{Problem, parse_expression};

@@ -1,7 +1,7 @@
 //! Plans the commands that make a cluster match a document.
 //!
 //! 1. Everything in the document is applied. What it omits is kept, except in exact mode, where it
-//!    is removed.
+//!    is removed. What it lists as withdrawn is removed in either mode.
 //! 2. New objects are created by one import (`Operation::Import`), which places groups and starts
 //!    what should run. Existing objects are changed by ordinary commands.
 //! 3. Each command is tried on a copy first. A refusal is reported as a problem, with the engine's
@@ -10,6 +10,7 @@
 //!    (a resource must be offline before it is deleted) and are left to a later plan.
 
 pub(crate) mod create;
+mod follow;
 mod implied;
 mod networks_and_nodes;
 mod owners;
@@ -30,6 +31,7 @@ use wolfden_view::request::SetQuorum;
 use wolfden_view::{ProblemSubject, Sign};
 
 pub use self::create::resource_ids;
+pub use self::follow::Part;
 use crate::document::{Document, Quorum};
 use crate::scratch_cluster::ScratchCluster;
 use crate::validation::Problem;
@@ -193,6 +195,7 @@ pub fn plan(state: &ClusterState, document: &Document, exact: bool) -> Plan {
 
     let other_version = document.cluster.windows.filter(|version| *version != state.config.windows);
     let mut document = document.clone();
+    document.fill_omitted(state);
     if other_version.is_some() {
         document.spell_out_resource_defaults();
     }
@@ -212,6 +215,7 @@ pub fn plan(state: &ClusterState, document: &Document, exact: bool) -> Plan {
         plan: Plan::default(),
         replaced: BTreeSet::new(),
         reconfigured: BTreeSet::new(),
+        withdrawn: BTreeSet::new(),
     };
     if let Some(version) = other_version {
         let reason = format!(
@@ -256,6 +260,7 @@ pub fn plan(state: &ClusterState, document: &Document, exact: bool) -> Plan {
     planner.move_new_groups();
     planner.change_nodes();
     planner.find_outdated();
+    planner.stop_withdrawn_first();
 
     let Planner { scratch, mut plan, .. } = planner;
     plan.operations = scratch.operations;
@@ -283,6 +288,8 @@ struct Planner<'a> {
     /// Resources whose type differs from the document's. In exact mode they are deleted, and
     /// created again by a later plan.
     replaced: BTreeSet<Guid>,
+    /// The resources that are removed although the mode is not exact.
+    withdrawn: BTreeSet<Guid>,
     /// Resources with a change that takes effect only when they come online.
     reconfigured: BTreeSet<Guid>,
 }
@@ -321,12 +328,27 @@ impl Planner<'_> {
         self.plan.skipped.push(Problem::new(subject, reason));
     }
 
-    fn find_replaced(&mut self) {
-        if !self.exact {
-            return;
-        }
+    /// Whether an object that the document lacks is to be deleted.
+    fn removes(&self, kind: Kind, name: &str) -> bool {
+        self.exact || self.is_withdrawn(kind, name)
+    }
 
+    fn is_withdrawn(&self, kind: Kind, name: &str) -> bool {
+        !self.document.withdrawn.is_empty()
+            && self.document.withdrawn_from(&Subject::object(kind, name)).contains(&Part::Whole)
+    }
+
+    /// Whether a part that the document lacks is to be removed. `part` makes one from its name.
+    fn removes_part(&self, subject: &Subject, part: fn(String) -> Part, name: &str) -> bool {
+        let parts = self.document.withdrawn_from(subject);
+        self.exact || parts.contains(&part(fold(name)))
+    }
+
+    fn find_replaced(&mut self) {
         for (_, resource) in self.document.resources() {
+            if !self.removes(Kind::Resource, &resource.name) {
+                continue;
+            }
             let state = &self.scratch.state;
             let Some(existing) = state.find_resource(&resource.name) else { continue };
             // A witness can be replaced after a change of quorum, but the cluster's name never can.

@@ -2,6 +2,7 @@
 
 mod apply;
 mod common;
+mod edited_files;
 mod new_cluster;
 mod random_documents;
 mod role_drafts;

@@ -217,7 +217,7 @@ fn earlier_version(document: &Document, missing_groups: usize, edits: &[u8]) -> 
 }
 
 /// Applying a document moves no group.
-fn without_owners(mut document: Document) -> String {
+pub(crate) fn without_owners(mut document: Document) -> String {
     document.groups.iter_mut().for_each(|group| group.owner = None);
     document.to_text(Format::Toml)
 }
@@ -287,6 +287,16 @@ proptest! {
         edits in prop::collection::vec(0u8..5, 4),
     ) {
         check_edit_equals_new_cluster(&earlier_version(&document, missing_groups, &edits), &document);
+    }
+
+    #[test]
+    fn following_any_edit_gives_the_cluster_of_the_new_file(
+        previous in handwritten_documents(),
+        mut document in handwritten_documents(),
+        keeps_quorum in any::<bool>(),
+    ) {
+        document.quorum = document.quorum.filter(|_| keeps_quorum);
+        crate::edited_files::check_edit(&previous, &document);
     }
 
     #[test]

@@ -8,7 +8,7 @@ use wolfden_api::rpc::Kind;
 use wolfden_api::{DrainMode, Failback, Operation};
 use wolfden_engine::state::{NETWORK_PRIORITY, Network, STRICT_SUBNETS};
 
-use super::{DiffAction, Planner, Subject, format_names};
+use super::{DiffAction, Part, Planner, Subject, format_names};
 
 const ONLY_WHEN_NEW: &str = "only a new cluster gets this from a file";
 
@@ -74,8 +74,9 @@ impl Planner<'_> {
             }
 
             let key = Object::Network(network.id).key();
+            let is_withdrawn = self.document.withdrawn_from(&subject).contains(&Part::Priority);
             if state.hive.dword(&key, NETWORK_PRIORITY) != wanted.priority
-                && (wanted.priority.is_some() || self.exact)
+                && (wanted.priority.is_some() || self.exact || is_withdrawn)
             {
                 let shown = wanted.priority.map_or("not set".to_owned(), |place| place.to_string());
                 self.set_value(
@@ -85,6 +86,13 @@ impl Planner<'_> {
                     wanted.priority,
                     format!("priority -> {shown}"),
                 );
+            }
+        }
+
+        for network in &networks {
+            if self.is_withdrawn(Kind::Network, &network.name) {
+                let reason = "it is not in the file, but applying a file removes no network";
+                self.skip(&Subject::object(Kind::Network, &network.name), reason);
             }
         }
 
@@ -117,7 +125,7 @@ impl Planner<'_> {
         for node in state.nodes.values() {
             let subject = Subject::object(Kind::Node, &node.config.name);
             let Some(wanted) = self.document.node(&node.config.name) else {
-                if self.exact && !self.document.nodes.is_empty() {
+                if self.removes(Kind::Node, &node.config.name) && !self.document.nodes.is_empty() {
                     self.skip(
                         &subject,
                         "it is not in the file; remove it with `cluster node evict`",

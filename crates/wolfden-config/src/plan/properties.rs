@@ -12,7 +12,7 @@ use wolfden_engine::state::properties;
 use wolfden_engine::state::properties::common;
 
 use super::create::{common_value, matching_group, resolve_value};
-use super::{DiffAction, Planner, Subject, find_object};
+use super::{DiffAction, Part, Planner, Subject, find_object};
 use crate::document::Resource;
 use crate::from_registry::is_default;
 use crate::name_references::id_lookup;
@@ -329,7 +329,7 @@ impl Planner<'_> {
             changes.push((name.to_owned(), Some(value)));
         }
 
-        if !self.exact {
+        if !self.exact && self.document.withdrawn_from(subject).is_empty() {
             return (changes, descriptions);
         }
 
@@ -339,7 +339,7 @@ impl Planner<'_> {
             let hive = &self.scratch.state.hive;
             let is_wanted =
                 wanted.keys().any(|name| properties::find(kind, name) == Some(definition));
-            if is_wanted {
+            if is_wanted || !self.removes_part(subject, Part::Property, definition.name) {
                 continue;
             }
 
@@ -427,7 +427,7 @@ impl Planner<'_> {
             changes.push((unchanged.to_owned(), value));
         }
 
-        if !self.exact {
+        if !self.exact && self.document.withdrawn_from(subject).is_empty() {
             return (changes, descriptions);
         }
 
@@ -447,6 +447,7 @@ impl Planner<'_> {
             existing.retain(|(name, _)| !NETWORK_NAMES.iter().any(|derived| same(derived, name)));
         }
 
+        existing.retain(|(name, _)| self.removes_part(subject, Part::Parameter, name));
         for (name, current) in existing
             .into_iter()
             .filter(|(name, _)| !wanted.keys().any(|wanted_name| same(wanted_name, name)))

@@ -15,7 +15,9 @@ use wolfden_engine::state::model::dependency::Expression;
 use wolfden_engine::state::{ClusterState, RULE_TYPES};
 
 use super::create::resolve_value;
-use super::{DiffAction, Planner, ScratchCluster, Subject, find_object, format_names, properties};
+use super::{
+    DiffAction, Part, Planner, ScratchCluster, Subject, find_object, format_names, properties,
+};
 use crate::Problem;
 use crate::document::Resource;
 use crate::name_references::{self, id_lookup};
@@ -447,6 +449,23 @@ impl Planner<'_> {
             }
         }
 
+        let hive = &self.scratch.state.hive;
+        for part in self.document.withdrawn_from(subject) {
+            if let Part::Key(path) = part
+                && let Some(key) = hive.key(&format!("{parameters}\\{path}"))
+            {
+                details.push(format!("{path}: deleted"));
+                batch = batch.delete_tree(key.path());
+            } else if let Part::KeyValue(path, name) = part
+                && let Some(key) = hive.key(&format!("{parameters}\\{path}"))
+                && let Some(value) = key.value(name)
+            {
+                let value_path = format!("{path}\\{name}");
+                details.push(properties::format_change(&value_path, Some(value), None));
+                batch = batch.create_key(key.path()).delete_value(name);
+            }
+        }
+
         let parameters_key =
             if self.exact { self.scratch.state.hive.key(&parameters) } else { None };
         for key in parameters_key.iter().flat_map(|key| key.subkeys()) {
@@ -505,12 +524,13 @@ impl Planner<'_> {
 
         let is_wanted =
             |key: &str| resource.checkpoints.iter().any(|wanted| same(&wanted.key, key));
-        let is_exact = self.exact;
-        for (key, _) in current.iter().filter(|(key, _)| is_exact && !is_wanted(key)) {
-            if self.try_operation(
-                subject,
-                Operation::DeleteCheckpoint { resource: id.into(), key: key.clone() },
-            ) {
+        for (key, _) in current.iter().filter(|(key, _)| !is_wanted(key)) {
+            if self.removes_part(subject, Part::Checkpoint, key)
+                && self.try_operation(
+                    subject,
+                    Operation::DeleteCheckpoint { resource: id.into(), key: key.clone() },
+                )
+            {
                 details.push(format!("no checkpoint of '{key}'"));
             }
         }

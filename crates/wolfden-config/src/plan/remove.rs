@@ -1,4 +1,5 @@
-//! In exact mode, deletes the objects that the document does not have.
+//! Deletes the objects that the document does not have: all in exact mode, and otherwise those
+//! that are withdrawn and that nothing else needs.
 
 use std::collections::BTreeSet;
 
@@ -7,19 +8,16 @@ use wolfden_api::object::Object;
 use wolfden_api::registry::Value;
 use wolfden_api::rpc::Kind;
 use wolfden_api::{Guid, Operation, ProviderChange};
-use wolfden_engine::state::Resource;
 use wolfden_engine::state::properties::common;
+use wolfden_engine::state::{ImportItem, Resource};
 
 use super::{DiffAction, Planner, Subject};
+use crate::scratch_cluster::ScratchCluster;
 
 impl Planner<'_> {
     /// Deletes surplus group sets and affinity rules. Runs first, because their groups may join
     /// another set.
     pub(super) fn remove_sets(&mut self) {
-        if !self.exact {
-            return;
-        }
-
         let sets = self.scratch.state.objects(Kind::GroupSet).into_iter().filter(|(_, name)| {
             !self.document.group_sets.iter().any(|item| same(&item.name, name))
         });
@@ -28,7 +26,8 @@ impl Planner<'_> {
                 !self.document.affinity_rules.iter().any(|item| same(&item.name, name))
             });
 
-        for (set, name) in sets.chain(rules).collect::<Vec<(Object, String)>>() {
+        let surplus = sets.chain(rules).filter(|(set, name)| self.removes(set.kind(), name));
+        for (set, name) in surplus.collect::<Vec<(Object, String)>>() {
             let subject = Subject::object(set.kind(), &name);
             for dependent in self.scratch.state.dependents_of(&set) {
                 let change = ProviderChange::Remove(set.clone());
@@ -42,8 +41,11 @@ impl Planner<'_> {
 
     /// Deletes surplus groups, resources and types, after references to them were removed.
     pub(super) fn remove(&mut self) {
-        if !self.exact {
+        if !self.exact && self.document.withdrawn.is_empty() {
             return;
+        }
+        if !self.exact {
+            self.find_withdrawn();
         }
 
         let wanted: BTreeSet<Guid> = self
@@ -55,11 +57,16 @@ impl Planner<'_> {
         let groups =
             self.scratch.state.groups.values().filter(|g| !wanted.contains(&g.id) && !g.deleting);
         let groups = groups.filter(|g| !crate::CORE_GROUP_TYPES.contains(&g.config.group_type));
+        let groups = groups.filter(|g| self.removes(Kind::Group, &g.config.name));
 
         for (group, name, count) in
             groups.map(|g| (g.id, g.config.name.clone(), g.resources.len())).collect::<Vec<_>>()
         {
             let subject = Subject::object(Kind::Group, &name);
+            if let Some(kept) = self.find_kept(|resource| resource.group == group) {
+                self.skip(&subject, format!("it stays, because it still holds '{kept}'"));
+                continue;
+            }
             if self.is_witness_matching(|witness| witness.group == group) {
                 self.plan.deferred.push(format!(
                     "{subject} will be deleted when the quorum configuration changes"
@@ -82,6 +89,84 @@ impl Planner<'_> {
 
         self.remove_resources();
         self.remove_types();
+    }
+
+    /// Decides which of the withdrawn resources go. The witness, the cluster's name and the providers
+    /// of a resource that stays do not.
+    fn find_withdrawn(&mut self) {
+        let state = &self.scratch.state;
+        let witness = state.chosen_quorum_resource().filter(|_| self.plan.quorum.is_none());
+        let is_needed = |resource: &Resource| {
+            witness.is_some_and(|witness| witness.id == resource.id)
+                || (resource.config.class.is_name() && state.is_core_resource(resource.id))
+        };
+        let is_surplus = |resource: &&Resource| {
+            let name = &resource.config.name;
+            self.is_withdrawn(Kind::Resource, name) && self.document.resource(name).is_none()
+        };
+        let (needed, surplus): (Vec<&Resource>, Vec<&Resource>) =
+            state.resources.values().filter(is_surplus).partition(|resource| is_needed(resource));
+        let needed: Vec<String> = needed.iter().map(|item| item.config.name.clone()).collect();
+        self.withdrawn = surplus.iter().map(|resource| resource.id).collect();
+        self.withdrawn.extend(&self.replaced);
+        for name in needed {
+            self.skip(
+                &Subject::object(Kind::Resource, &name),
+                "it stays, because the cluster uses it",
+            );
+        }
+
+        while let Some((provider, dependent)) = self.withdrawn.iter().find_map(|id| {
+            Some((*id, self.find_kept(|resource| resource.config.dependencies.contains(*id))?))
+        }) {
+            self.withdrawn.remove(&provider);
+            let name = self.scratch.state.resource_name(provider);
+            let reason = format!("it stays, because '{dependent}' depends on it");
+            self.skip(&Subject::object(Kind::Resource, &name), reason);
+        }
+    }
+
+    /// The name of a resource that the plan keeps although the mode is not exact.
+    fn find_kept(&self, predicate: impl Fn(&Resource) -> bool) -> Option<String> {
+        let state = &self.scratch.state;
+        let is_kept = |resource: &&Resource| {
+            let is_deleting = state.groups.get(&resource.group).is_some_and(|group| group.deleting);
+            !self.exact && !self.withdrawn.contains(&resource.id) && !is_deleting
+        };
+        let mut matching = state.resources.values().filter(|resource| predicate(resource));
+        matching.find(is_kept).map(|resource| resource.config.name.clone())
+    }
+
+    /// A resource that was renamed in the file must not run twice. If the plan creates resources while
+    /// withdrawn ones run, it is reduced to stopping those, and a later plan does the rest.
+    pub(super) fn stop_withdrawn_first(&mut self) {
+        let creates = self.plan.differences.iter().any(|difference| {
+            let is_role = matches!(
+                difference.subject,
+                Subject::Item(ImportItem::Object(Kind::Group | Kind::Resource, _))
+            );
+            is_role && difference.action == DiffAction::Create
+        });
+        let state = self.original;
+        let withdrawn = self.withdrawn.iter().filter_map(|id| state.resources.get(id));
+        let running: Vec<&Resource> = withdrawn
+            .filter(|resource| {
+                !resource.state.is_stopped() && !state.is_quorum_resource(resource.id)
+            })
+            .collect();
+        if !creates || running.is_empty() || !self.plan.problems.is_empty() {
+            return;
+        }
+
+        self.scratch = ScratchCluster::new(state.clone());
+        self.plan.retries.clear();
+        self.plan.quorum = None;
+        self.plan.deferred =
+            vec!["the changes are made once the resources to be deleted are offline".to_owned()];
+        for resource in running {
+            let subject = Subject::object(Kind::Resource, &resource.config.name);
+            self.try_operation(&subject, stop(resource.id));
+        }
     }
 
     fn is_witness_matching(&self, predicate: impl Fn(&Resource) -> bool) -> bool {
@@ -115,6 +200,7 @@ impl Planner<'_> {
         let resources = self.scratch.state.resources.values();
         let surplus =
             resources.filter(|r| self.replaced.contains(&r.id) || !is_wanted(&r.config.name));
+        let surplus = surplus.filter(|r| self.exact || self.withdrawn.contains(&r.id));
         let surplus = surplus
             .filter(|r| self.scratch.state.groups.get(&r.group).is_some_and(|g| !g.deleting));
         let mut surplus: Vec<(Guid, String)> =
@@ -139,13 +225,9 @@ impl Planner<'_> {
 
             let is_inactive =
                 self.scratch.state.resources.get(&resource).is_some_and(|r| r.state.is_stopped());
-            // Not OfflineResource, which is refused while the resource is pending.
-            let stop = vec![(common::resource::PERSISTENT_STATE.to_owned(), Some(Value::dword(0)))];
             let operation = match is_inactive {
                 true => Operation::DeleteResource { resource: resource.into() },
-                false => {
-                    Operation::SetProperties { object: Object::Resource(resource), values: stop }
-                }
+                false => stop(resource),
             };
 
             if !self.try_operation(&subject, operation) {
@@ -164,10 +246,19 @@ impl Planner<'_> {
         let used = self.document.resources().map(|(_, item)| &item.type_name);
         let wanted: BTreeSet<String> = listed.chain(used).map(|name| fold(name)).collect();
         let types = self.scratch.state.types.values().map(|existing| existing.config.name.clone());
-        let surplus = types.filter(|name| !wanted.contains(&fold(name)));
+        let surplus = types
+            .filter(|name| !wanted.contains(&fold(name)) && self.removes(Kind::ResourceType, name));
         for name in surplus.collect::<Vec<_>>() {
             let subject = Subject::object(Kind::ResourceType, &name);
-            if self.scratch.state.resources.values().any(|r| same(&r.config.type_name, &name)) {
+            if let Some(kept) = self.find_kept(|r| same(&r.config.type_name, &name)) {
+                self.skip(&subject, format!("it stays, because '{kept}' has this type"));
+            } else if self
+                .scratch
+                .state
+                .resources
+                .values()
+                .any(|r| same(&r.config.type_name, &name))
+            {
                 self.plan
                     .deferred
                     .push(format!("{subject} will be deleted when its resources are gone"));
@@ -176,4 +267,10 @@ impl Planner<'_> {
             }
         }
     }
+}
+
+/// Not OfflineResource, which is refused while the resource is pending.
+fn stop(resource: Guid) -> Operation {
+    let values = vec![(common::resource::PERSISTENT_STATE.to_owned(), Some(Value::dword(0)))];
+    Operation::SetProperties { object: Object::Resource(resource), values }
 }
