@@ -7,6 +7,8 @@
 
 use std::cell::RefCell;
 
+use wolfden_api::secrets::{Content, Secrecy, secrecy};
+
 use crate::call_guard;
 
 /// Functions that are not traced: the first is polled in loops, and the second may be given a
@@ -70,9 +72,11 @@ pub fn note_argument(text: &str) {
     note(|call| &mut call.argument, text);
 }
 
-/// Records the current call's result, for a return value that does not show it.
-pub fn note_result(text: &str) {
-    note(|call| &mut call.result, text);
+/// Records that the current call returns the value with this name. A trace is passed on to other
+/// people, so it shows the text only if that is known to be harmless.
+pub fn note_value(name: &str, text: &str) {
+    let is_harmless = secrecy(name, Content::Text(text)) == Secrecy::Harmless;
+    note(|call| &mut call.result, if is_harmless { text } else { "(not shown)" });
 }
 
 fn note(field: fn(&mut Call) -> &mut Option<String>, text: &str) {

@@ -194,7 +194,9 @@ impl SimulationState {
     }
 }
 
-fn encode_state(state: &ClusterState) -> String {
+/// The reverse of [`decode_state`].
+#[must_use]
+pub fn encode_state(state: &ClusterState) -> String {
     BASE64.encode([STATE_MAGIC, &wolfden_format::CURRENT.to_bytes(), &state.to_bytes()].concat())
 }
 

@@ -83,11 +83,12 @@ exports! {
     EXPORTS;
 
     fn ResUtilGetSzValue(key: HKEY, name: LPCWSTR) -> Text {
-        let (kind, data) = Key(key).read(&read_string(name)?)?;
+        let name = read_string(name)?;
+        let (kind, data) = Key(key).read(&name)?;
         match kind {
             REG_SZ | REG_EXPAND_SZ => {
                 let text = wide::decode(&data).ok_or(ERROR_INVALID_DATA)?;
-                call_trace::note_result(&text);
+                call_trace::note_value(&name, &text);
                 memory::alloc_string(&text)
             }
             // A list is handed out whole, with the NULs in it.

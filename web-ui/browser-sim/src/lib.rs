@@ -8,6 +8,7 @@ pub mod meaning;
 mod quorum;
 pub mod request;
 pub mod session;
+mod sharing;
 mod views;
 
 use std::cell::RefCell;

@@ -15,10 +15,11 @@ use wolfden_config::{Document, NewCluster};
 use wolfden_history::History;
 use wolfden_import::{Imported, Source};
 use wolfden_view::role::{PropertyTables, RoleChange};
-use wolfden_view::simulation::Conditions;
+use wolfden_view::simulation::{Conditions, encode_state};
 
 use crate::meaning::{Meaning, PageNames};
 use crate::session::Session;
+use crate::sharing::SharedCopy;
 
 #[derive(Deserialize)]
 enum SimulatorRequest {
@@ -62,6 +63,12 @@ enum SimulatorRequest {
     /// Returns the import's findings, the cluster's history, and its state as `OpenState` takes it,
     /// or why it cannot be simulated.
     Import { files: Vec<UploadedFile>, rename: bool },
+    /// Returns such a copy without its private text, for a shared link. Needs no session.
+    Share {
+        state: String,
+        #[serde(default)]
+        conditions: Box<Conditions>,
+    },
     /// Advances the time to `to` ms after `begin`.
     Run { to: u64 },
     /// Executes a scenario line now.
@@ -160,10 +167,13 @@ fn dispatch(request: SimulatorRequest, slot: &mut Option<Session>) -> Result<Jso
                 "Name": imported.document.cluster.name,
                 "Findings": imported.findings.rows,
                 "Log": wolfden_import::log_history(&imported),
-                "State": cluster.map(|cluster| BASE64.encode(cluster.state.to_bytes())),
+                "State": cluster.map(|cluster| encode_state(&cluster.state)),
                 "Conditions": cluster.map(NewCluster::conditions).unwrap_or_default(),
                 "Problem": built.as_ref().err().map(|problems| join_lines(problems)),
             }))
+        }
+        SimulatorRequest::Share { state, conditions } => {
+            to_json(&SharedCopy::new(&state, *conditions)?)
         }
         SimulatorRequest::Run { to } => {
             let session = require_session(slot)?;

@@ -85,3 +85,40 @@ fn history_is_imported_from_a_cluster_log() {
         "nodes that only the simulation has: {response}"
     );
 }
+
+#[test]
+fn shared_copy_has_no_private_text_and_behaves_the_same() {
+    let demo = include_str!("../../../examples/clusters/demo.toml");
+    let role = r#"
+        [[groups]]
+        name = "Mine"
+        parameters.Note = "hunter2"
+        [[groups.resources]]
+        name = "Job"
+        type = "Generic Application"
+        parameters.CommandLine = "login hunter2"
+        properties.Description = "password=hunter2"
+        keys.Sub.Other = "hunter2"
+        checkpoints = [{ key = 'Software\Job', content = "hunter2" }]
+    "#;
+    let state = &import_file("cluster.toml", [demo, role].concat().as_bytes())["State"];
+    let shared = send_request(&mut None, &json!({ "Share": { "state": state } }));
+
+    let has_secret = |state: &Json| {
+        let mut bytes = BASE64.decode(state.as_str().expect("a state")).expect("base64");
+        bytes.retain(|byte| *byte != 0);
+        String::from_utf8_lossy(&bytes).contains("hunter2")
+    };
+    assert!(has_secret(state) && !has_secret(&shared["State"]));
+    assert!(shared["Dropped"].to_string().contains("CommandLine"), "{}", shared["Dropped"]);
+
+    let log = |state: &Json| {
+        let mut session = None;
+        let open = json!({ "OpenState": { "state": state, "seed": 1, "scenario": "kill n1" } });
+        send_request(&mut session, &open);
+        send_request(&mut session, &json!({ "Run": { "to": 30_000 } }));
+        send_request(&mut session, &json!("Export"))["Log"].to_string()
+    };
+    assert!(log(state).contains("Online"));
+    assert_eq!(log(&shared["State"]), log(state));
+}

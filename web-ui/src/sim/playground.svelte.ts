@@ -6,7 +6,9 @@ import { untrack } from 'svelte';
 import { API } from '../api/client';
 import { router } from '../stores/router.svelte';
 import { href } from '../ui/routes';
+import { copyFields, type ClusterCopy } from './cluster-copy';
 import demoScript from './demo.scenario?raw';
+import { EngineWorker } from './engine-worker';
 import { decodeCopyLink, encodeCopyLink, encodeLink } from './share-link';
 import { sim } from './sim.svelte';
 import { simulator } from './simulator-availability.svelte';
@@ -18,6 +20,18 @@ export const BROKEN_LINK =
 const SIMULATED_ENTRY = 'simulated';
 
 const DEMO_TITLE = 'Three-node demo';
+
+/** A copy that other people may see, with the names of the values that it lacks. */
+type SharedCopy = ClusterCopy & { Dropped: string[] };
+
+async function withoutPrivateText(copy: ClusterCopy): Promise<SharedCopy> {
+  const worker = new EngineWorker();
+  try {
+    return await worker.call<SharedCopy>({ call: { Share: copyFields(copy) } });
+  } finally {
+    worker.terminate();
+  }
+}
 
 /** The fragment of a shared link: its kind and its content. */
 const SHARED_FRAGMENT = /^#(copy|what-if|play)(?:=(.*))?$/s;
@@ -121,10 +135,12 @@ class PlaygroundStore {
       ];
     }
 
+    const { Dropped, ...copy } = await withoutPrivateText(sim.copy);
+    const dropped = Dropped.length === 0 ? '' : ` Left out: ${Dropped.join(', ')}.`;
     const exact = {
       title: 'This exact run',
-      fragment: `#copy=${await encodeCopyLink(sim.copy, sim.text)}`,
-      note: 'The link contains the entire cluster configuration, including the registry.',
+      fragment: `#copy=${await encodeCopyLink(copy, sim.text)}`,
+      note: `The link contains the cluster's configuration, but no private text that could hold a secret.${dropped}`,
     };
 
     // A what-if link has no timing, so it can describe only actions that happen at the same time.
