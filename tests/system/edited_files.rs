@@ -14,7 +14,7 @@ use crate::platforms::run;
 pub(crate) const USE_AGAIN: &str = r#"
 # With --wait, this fails if any resource has failed.
 start() { cluster up "$1/cluster.toml" --dir lab --port 0 --detach --wait 60; }
-configuration() { cluster export "$1/export.toml" >&2; grep -v '^owner = ' "$1/export.toml"; }
+configuration() { rm -f "$1/export.toml"; cluster export "$1/export.toml" >&2; grep -v '^owner = ' "$1/export.toml"; }
 use_again() {
     local project=$1 moved="$1's new place"
     start "$project"
@@ -56,7 +56,7 @@ END
 
 /// A project whose program appends its arguments to the file `runs` on its disk, and fails if the
 /// second is `bad`.
-const SHOP: &str = r#"
+pub(crate) const SHOP: &str = r#"
 mkdir shop
 printf '#!/bin/sh\necho "$2" >>"$1/runs"\ntest "$2" != bad && exec sleep 3600\n' >shop/server
 chmod +x shop/server
@@ -108,7 +108,7 @@ fn generated_files_can_be_applied_edited_and_moved() {
 
 #[requires(namespaces, ip)]
 #[test]
-fn up_applies_an_edit_before_the_roles_start_and_deletes_nothing() {
+fn up_applies_an_edit_before_the_roles_start_and_keeps_what_commands_added() {
     run(&[
         HELPERS,
         SHOP,
@@ -362,7 +362,7 @@ fn export_rebuilds_its_cluster_through_up_and_through_apply() {
         new_lab() { up --dir lab --name MINE --nodes 2 --networks 2; }
         is_rebuilt() {
             eventually shows 'Cloud Witness .* 1 +Online' cluster quorum show
-            cluster export again.toml
+            cluster export >again.toml
             diff <(grep -v '^owner = ' mine.toml) <(grep -v '^owner = ' again.toml)
             cluster down --delete
         }

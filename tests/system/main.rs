@@ -36,6 +36,7 @@ mod platforms;
 mod postgresql;
 mod powershell;
 mod private_properties;
+mod projects;
 mod real_process_scenarios;
 mod recovery;
 mod registry_import;

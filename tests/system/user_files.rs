@@ -89,7 +89,8 @@ fn every_command_that_writes_files_leaves_the_decoys_intact() {
         is_refused 'already used' cluster lab add n2
         is_refused web cluster lab remove web
         succeeds cluster lab add-disk
-        succeeds cluster export out.toml
+        is_refused 'not an unedited export' cluster export out.toml
+        succeeds cluster export exported.toml
         succeeds cluster registry export --output out.reg
         succeeds cluster resource trace 'Cluster Name' --save out.json
         succeeds cluster log --destination .

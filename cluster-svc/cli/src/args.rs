@@ -95,7 +95,7 @@ pub(super) const AFTER_HELP: &str = "Exit codes: 0 means success and 2 means inv
 pub struct Common {
     /// The cluster to connect to. Specify a URL such as http://127.0.0.1:7820 or
     /// https://10.0.0.1:7820. You can also specify the name of a local cluster or node, or a role's
-    /// network name [default: the newest local cluster]
+    /// network name [default: the lab of a file in the current folder, or else the newest lab]
     #[arg(long = "cluster", value_name = "URL", env = "CLUSTER_ENDPOINT", global = true)]
     pub endpoint: Option<String>,
     /// If the cluster has no quorum, fail instead of returning data that might be out of date
@@ -248,6 +248,9 @@ pub enum Command {
         /// with --cluster or --dir
         #[arg(long)]
         delete: bool,
+        /// Keep the disks that hold files. A new lab in the same folder finds them
+        #[arg(long, requires = "delete")]
+        keep_disks: bool,
         /// The folder of the lab
         #[arg(long)]
         dir: Option<std::path::PathBuf>,

@@ -15,10 +15,12 @@ pub mod cluster_exe_syntax;
 mod commands;
 mod dll;
 mod error;
+mod generated_files;
 mod help_examples;
 mod help_glossary;
 mod help_options;
 mod help_sections;
+mod lab_choice;
 mod loader;
 mod output;
 pub mod powershell_cmdlets;
@@ -39,6 +41,7 @@ use clap::{CommandFactory, Parser};
 use wolfden_api::rpc::Kind;
 use wolfden_client::{discovery, resolver, rest};
 use wolfden_view::RefusalBody;
+use wolfden_view::lab::EndRequest;
 
 use self::args::{Cluster, Command, Common};
 use self::commands::start_machines::LocalNode;
@@ -321,8 +324,12 @@ fn query_cluster<T>(common: &Common, query: impl AsyncFnOnce(&Session) -> Result
 /// Runs a command that talks to a cluster. On a member machine, the start commands work without the
 /// REST API.
 async fn send_to_cluster(common: &Common, command: Command) -> Result<()> {
-    if let Command::Down { dir, delete } = &command {
-        return lab_lifecycle::down(common, dir.as_deref(), *delete).await;
+    if let Command::Down { dir, delete, keep_disks } = &command {
+        let request = EndRequest { delete: *delete, keep_disks: *keep_disks };
+        return lab_lifecycle::down(common, dir.as_deref(), request).await;
+    }
+    if matches!(command, Command::Lab(args::Lab::Client { .. })) && common.endpoint.is_none() {
+        lab_choice::refuse_project_without_lab()?;
     }
     if let Command::Apply(options) = &command
         && common.endpoint.is_none()
@@ -413,7 +420,9 @@ async fn execute(session: &Session, command: Command) -> Result<()> {
         Command::Log(log) => commands::log::run(session, &log).await,
         Command::Events(events) => commands::events::run(session, &events).await,
         Command::Lab(verb) => commands::lab::run(session, verb).await,
-        Command::Down { delete, .. } => lab_lifecycle::stop(session, delete).await,
+        Command::Down { delete, keep_disks, .. } => {
+            lab_lifecycle::stop(session, EndRequest { delete, keep_disks }).await
+        }
         Command::Disk(verb) => commands::disks::run(session, verb).await,
         Command::Dashboard => commands::token::dashboard(session).await,
         Command::Token { curl, verb } => commands::token::run(session, curl, verb).await,

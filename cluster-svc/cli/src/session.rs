@@ -86,7 +86,9 @@ impl Session {
             match common.endpoint.as_deref().filter(|name| !resolver::is_this_computer(name)) {
                 Some(name) => resolve(name)?,
                 None => Destination::at(
-                    choose_newest_lab().or_else(local_endpoint).unwrap_or_else(default_address),
+                    crate::lab_choice::default_lab()?
+                        .or_else(local_endpoint)
+                        .unwrap_or_else(default_address),
                 ),
             };
         let address = destination.address.clone();
@@ -120,6 +122,7 @@ impl Session {
         out: Box<dyn Write>,
     ) -> Result<Session> {
         let client = Client::new(address, token)?
+            .inside_lab(std::env::var(clusres::environment::LAB_VARIABLE).ok())
             .with_consistent_reads(common.consistent)
             .on_stale_read(warn_of_stale_read);
         Ok(Session::with_client(client, common, out))
@@ -325,22 +328,6 @@ fn is_busy(error: &rest::Error) -> bool {
         refusal.clone().into(),
         RequestError::Refused(refusal) if admin_command::is_busy(&refusal)
     )
-}
-
-/// The address of the newest running lab. Prints a note if other labs are running too.
-fn choose_newest_lab() -> Option<String> {
-    let labs = wolfden_lab::running_labs();
-    let (newest, others) = labs.split_first()?;
-    if !others.is_empty() {
-        let describe = |lab: &wolfden_lab::LabRecord| format!("{} ({})", lab.url, lab.name);
-        let newest = &newest.url;
-        let others = others.iter().map(describe).collect::<Vec<_>>().join(", ");
-        eprintln!(
-            "cluster: several labs are running; using the newest, {newest}. Choose another with \
-             --cluster: {others}"
-        );
-    }
-    Some(newest.url.clone())
 }
 
 /// A suspended lab accepts connections but never responds, so a request would wait until its

@@ -2,19 +2,36 @@
 //! state directory.
 //!
 //! It lists the labs, the newest first. Clients use the first lab unless they are given a name.
+//! `lab-folders.json` beside it remembers the labs that were made from a file, also when they stop.
 
+use std::collections::BTreeSet;
 use std::fs::File;
 use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use rustix::fs::{FlockOperation, flock};
 pub use wolfden_client::discovery::LabRecord;
-use wolfden_client::discovery::{lab_file, recorded_labs};
+use wolfden_client::discovery::{lab_file, recorded_labs, state_folder};
 use wolfden_node::durable_file::replace_file;
 use wolfden_os::{private_files, process_info};
 
+use crate::error::LabError;
+use crate::folder::json_file;
+use crate::folder::source_file::SourceFile;
 use crate::print_line;
 use crate::state::LabState;
+
+const FOLDERS_FILE: &str = "lab-folders.json";
+
+/// The folders in which this user may have a lab, running or not.
+#[must_use]
+pub fn known_folders() -> Vec<PathBuf> {
+    let Some(state) = state_folder() else { return Vec::new() };
+    let named = std::fs::read_dir(state.join("clusters")).into_iter().flatten().flatten();
+    let listed = json_file::load::<Vec<PathBuf>>(&state.join(FOLDERS_FILE)).ok().flatten();
+    let all = named.map(|entry| entry.path()).chain(listed.into_iter().flatten());
+    all.filter_map(|folder| folder.canonicalize().ok()).collect()
+}
 
 /// This user's labs that still run, the newest first.
 #[must_use]
@@ -41,6 +58,9 @@ pub(crate) fn announce(lab: &LabState) {
     let insert = |records: &mut Vec<LabRecord>| {
         records.retain(|other| other.pid != record.pid && other.url != record.url);
         records.insert(0, record);
+        if let Err(error) = remember_folder(&path.with_file_name(FOLDERS_FILE), &lab.directory) {
+            print_line!("warning: {error}");
+        }
     };
     if let Err(error) = edit(&path, insert) {
         print_line!(
@@ -72,6 +92,15 @@ pub(crate) fn withdraw(lab: &LabState) {
     if let Some(own) = announced {
         edit_or_warn(|records| records.retain(|other| other.pid != own.pid));
     }
+}
+
+/// Also forgets the labs that have been deleted. The caller holds the lock of [`edit`].
+fn remember_folder(list: &Path, folder: &Path) -> Result<(), LabError> {
+    let old: BTreeSet<PathBuf> = json_file::load(list)?.unwrap_or_default();
+    let mut folders = old.clone();
+    folders.insert(folder.to_owned());
+    folders.retain(|folder| !matches!(SourceFile::load(folder), Ok(None)));
+    if folders == old { Ok(()) } else { json_file::save(list, &folders) }
 }
 
 fn start_time(pid: u32) -> Option<String> {

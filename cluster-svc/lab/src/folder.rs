@@ -2,6 +2,8 @@
 //!
 //! | Module | Responsibility |
 //! |---|---|
+//! | `applied_file` | what the files that were applied have stated |
+//! | `disk_contents` | tells the user's files on a disk from the cluster's |
 //! | `copy_detection` | recognises a folder that is a copy of another lab's |
 //! | `json_file` | reads a file, and never takes a damaged one for a missing one |
 //! | `layout` | which nodes are on which network |
@@ -9,13 +11,15 @@
 //! | `node_list` | the names and numbers of the nodes |
 //! | `source_file` | the user's file that the lab belongs to |
 //! | `starting_document` | the document from which the lab was created |
-//! | `stated_sites` | the links between sites that documents have stated |
+//! | `stated_sites` | the witness's site, and the links between sites |
 //! | `spare_disks` | numbered disks that no resource uses yet |
 //! | `addresses` | keeps other labs from using this lab's addresses |
 
 pub(crate) mod addresses;
+pub(crate) mod applied_file;
 pub(crate) mod client_file;
 pub(crate) mod copy_detection;
+pub(crate) mod disk_contents;
 pub(crate) mod json_file;
 pub(crate) mod lab_dir;
 pub(crate) mod layout;
@@ -30,7 +34,7 @@ use wolfden_node::security::certificate_authority;
 use crate::{banner, detach};
 
 /// What a lab makes in its folder, beside the folders of its nodes.
-pub(crate) const OWN_ENTRIES: [&str; 20] = [
+pub(crate) const OWN_ENTRIES: [&str; 22] = [
     "shared",
     banner::REDIRECT_PAGE,
     certificate_authority::FILE_NAME,
@@ -41,6 +45,8 @@ pub(crate) const OWN_ENTRIES: [&str; 20] = [
     NODE_LIST_FILE,
     STARTING_FILE,
     SOURCE_FILE,
+    APPLIED_FILE,
+    SECRETS_FILE,
     UNRECORDED_SOURCE_FILE,
     UPGRADE_FILE,
     PORTS_FILE,
@@ -60,6 +66,12 @@ pub(crate) const STARTING_FILE: &str = "start.toml";
 
 /// Which of the user's files the lab belongs to.
 const SOURCE_FILE: &str = "source.json";
+
+/// The version of that file which the cluster has.
+const APPLIED_FILE: &str = "applied.json";
+
+/// The secrets that other files have stated.
+const SECRETS_FILE: &str = "stated-secrets.json";
 
 /// This file exists while a lab from before format 19 does not know which file it was made from.
 const UNRECORDED_SOURCE_FILE: &str = "source.unrecorded";

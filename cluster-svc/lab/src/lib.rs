@@ -80,11 +80,13 @@ pub use self::client::command::{PropertiesError, check_disk_use, client_disks, c
 pub use self::description::check_nodes_and_subnets;
 pub use self::description::lab_file::LabFile;
 pub use self::detach::{DetachedLab, start_detached};
-pub use self::discovery::{LabRecord, running_labs};
+pub use self::discovery::{LabRecord, known_folders, running_labs};
 pub use self::documents::apply::{Application, ApplyError};
+pub use self::documents::edit::Edit;
 pub use self::documents::update::UpdateError;
 use self::documents::{creation, surroundings, update};
 pub use self::error::{LabError, NameError, NodeFailure};
+pub use self::folder::applied_file::{remember_secrets, stated_secrets};
 use self::folder::lab_dir::LabDir;
 pub use self::folder::lab_dir::{delete_stopped, has_cluster, is_running};
 pub use self::folder::node_list::node_folders;
@@ -440,6 +442,7 @@ impl RunningLab {
         let hold = if must_hold { update::hold_roles } else { update::remove_hold };
         hold(&state.directory)
             .map_err(|error| LabError::Directory { path: state.directory.clone(), error })?;
+        state.is_setting_up.send_replace(self.is_new || must_hold);
 
         let named_members = startup::named_members(state);
         startup::start_all(state).await?;
@@ -492,6 +495,7 @@ impl RunningLab {
             eprintln!("lab: {error}");
             let _ = starting_document::mark_complete(&state.directory);
         }
+        state.is_setting_up.send_replace(must_hold);
         // With `--wait`, the caller waits for longer or shorter, and reports the result.
         if self.is_new && state.options.wait.is_none() {
             creation::wait_for_groups(state).await;
@@ -566,6 +570,7 @@ impl RunningLab {
             tracing::warn!("{error}");
         }
         evictions::refresh_evictions(&self.state).await;
+        self.state.state().is_stopping = true;
         actions::stop_all(&self.state).await;
         self.abandon().await;
     }
@@ -573,10 +578,10 @@ impl RunningLab {
     /// Kills everything that is left, and removes a temporary directory.
     pub async fn abandon(&self) {
         actions::kill_all(&self.state).await;
-        let should_delete = self.state.end_request.borrow().is_some_and(|request| request.delete);
-        if should_delete
+        let request = self.state.end_request.borrow().unwrap_or_default();
+        if request.delete
             && !self.state.folder.is_gone()
-            && let Err(error) = self.state.folder.delete()
+            && let Err(error) = self.state.folder.delete(request.keep_disks)
         {
             tracing::warn!("{error}");
         }

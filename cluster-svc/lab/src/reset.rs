@@ -22,7 +22,7 @@ use wolfden_view::wait::{Goal, Scope, Wait};
 use wolfden_view::{GroupView, ResourceView};
 
 use crate::client::ClientSlot;
-use crate::documents::apply::{SETTLE_SECONDS, send};
+use crate::documents::apply::send;
 use crate::documents::creation::{self, wait_for_groups};
 use crate::documents::{surroundings, update};
 use crate::folder::starting_document;
@@ -48,8 +48,12 @@ pub(crate) async fn run(
     let Ok(_guard) = lab.reset.try_lock() else {
         return Err(Refusal::new(win32::ERROR_BUSY, "the lab is already being reset"));
     };
+    // A slow link can keep the nodes from forming a cluster, or from stopping.
+    surroundings::restore_links(&lab).await?;
     if request.configuration {
+        lab.is_setting_up.send_replace(true);
         let created = create_again(&lab).await;
+        lab.is_setting_up.send_replace(false);
         let is_usable = !lab.ranked_apis().is_empty() && !lab.state().is_stopping;
         if created.is_err() && is_usable {
             // The lab stays in use, so its next start must not repeat the reset over later work.
@@ -60,7 +64,6 @@ pub(crate) async fn run(
         undo_faults(&lab).await?;
         restore_roles(&lab).await?;
     }
-    surroundings::restore_links(&lab).await?;
 
     // Votes may still be changing, which would be the first incident of the new history. A group
     // that is still blocked by another was so in the starting configuration too.
@@ -90,14 +93,16 @@ async fn create_again(lab: &Arc<LabState>) -> Result<(), Refusal> {
     }
 
     update::remove_hold(&lab.directory).map_err(|error| incomplete(&error.to_string()))?;
-    // This lets the programs save their data. Without quorum, they have stopped already.
-    let _ = lab.rest.stop_cluster().wait(SETTLE_SECONDS).await;
+    // This lets the programs save their data.
+    actions::stop_all(lab).await;
+    let is_stopping = lab.state().is_stopping;
+    lab.shutdown.send_replace(is_stopping);
     membership::replace_all_nodes(lab, &document).await?;
     wait_for_nodes(lab).await?;
     creation::configure(lab, &document).await.map_err(|error| incomplete(&error.to_string()))?;
     wait_for_groups(lab).await;
     discovery::update(lab);
-    surroundings::set_sites(lab, &document, true).await
+    surroundings::load_sites(lab).await
 }
 
 async fn undo_faults(lab: &Arc<LabState>) -> Result<(), Refusal> {

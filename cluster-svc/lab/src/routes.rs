@@ -9,6 +9,7 @@
 //! | `library_check` | checks a resource library for the dashboard |
 //! | `event_stream`, `history` | a node's events and records, together with the lab's |
 //! | `proxy` | forwards everything else to a node |
+//! | `setup_gate` | holds changes while the lab applies its own document |
 //! | `wait` | `?wait=` and `/settled` |
 
 pub(crate) mod cloud_witness;
@@ -18,6 +19,7 @@ mod event_stream;
 mod history;
 mod library_check;
 mod proxy;
+mod setup_gate;
 mod wait;
 
 use std::sync::Arc;
@@ -26,7 +28,7 @@ use std::time::Duration;
 use axum::body::Bytes;
 use axum::extract::{DefaultBodyLimit, Path, Request, State};
 use axum::http::StatusCode;
-use axum::middleware::from_extractor;
+use axum::middleware::{from_extractor, from_fn_with_state};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{MethodRouter, any, get, on, post, put};
 use axum::{Extension, Json, Router};
@@ -130,6 +132,7 @@ pub(crate) fn routes(
         .route("/api/v1/simulations/state", get(proxy::simulation_state))
         .route("/api/v1/{*rest}", any(proxy::forward))
         .route("/metrics", get(proxy::forward))
+        .layer(from_fn_with_state(Arc::clone(&lab), setup_gate::hold_changes))
         .layer(DefaultBodyLimit::max(MAX_BODY_BYTES))
         .layer(Extension(client_slot))
         .with_state(lab);
@@ -172,7 +175,7 @@ async fn get_lab(State(lab): State<Arc<LabState>>) -> Json<LabView> {
 }
 
 async fn end(State(lab): State<Arc<LabState>>, body: Bytes) -> Response {
-    let result = parse_body::<EndRequest>(&body, "{ Delete? }").and_then(|request| {
+    let result = parse_body::<EndRequest>(&body, "{ Delete?, KeepDisks? }").and_then(|request| {
         let text = "this lab belongs to a running scenario or test; interrupt the scenario or test \
             instead";
         lab.end_request

@@ -64,6 +64,8 @@ pub(crate) struct LabState {
     pub(crate) document: Document,
     /// The folder held no lab before this run.
     pub(crate) is_first_run: bool,
+    /// The lab is applying its own document, so changes from outside must wait.
+    pub(crate) is_setting_up: watch::Sender<bool>,
     /// Held during a reset.
     pub(crate) reset: tokio::sync::Mutex<()>,
     /// Which nodes are on which network. No other lock is taken while this one is held.
@@ -246,7 +248,7 @@ impl LabState {
             } else {
                 document = description::for_new_lab(&options, &existing_nodes, &folder.path)?;
                 match &options.file {
-                    Some(file) => file.source.save(&folder.path).map_err(io_error)?,
+                    Some(file) => file.mark_applied(&folder.path)?,
                     None => SourceFile::mark_unapplied(&folder.path).map_err(io_error)?,
                 }
             }
@@ -292,11 +294,13 @@ impl LabState {
         }
 
         let addresses = Addresses::new(&folder.path.join("shared")).map_err(io_error)?;
+        let run_id = wolfden_os::random::token();
         let clock = Clock::start();
         let clock_keeper = start_clock(&folder.path).map_err(io_error)?;
         Ok(LabState {
             document,
             is_first_run: existing_nodes.is_empty(),
+            is_setting_up: watch::channel(false).0,
             reset: tokio::sync::Mutex::new(()),
             layout: Mutex::new(layout),
             membership_change: tokio::sync::Mutex::new(()),
@@ -305,8 +309,8 @@ impl LabState {
             options,
             directory: folder.path.clone(),
             folder,
-            run_id: wolfden_os::random::token(),
-            rest: rest::Client::new(&url, token.text.clone())?,
+            rest: rest::Client::new(&url, token.text.clone())?.inside_lab(Some(run_id.clone())),
+            run_id,
             url,
             client,
             token,

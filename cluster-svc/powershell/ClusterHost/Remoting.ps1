@@ -361,7 +361,7 @@ function Set-CurrentNode {
     Remove-PSDrive -Name C -Scope Global -Force -ErrorAction Ignore
 
     if (-not $Name) {
-        Set-WindowsVariable ComputerName, SystemDrive, ProgramData, SystemRoot, WinDir, Temp, Tmp
+        Set-WindowsVariable (@('ComputerName', 'SystemDrive') + $FolderVariables.Keys)
         return
     }
 
@@ -370,9 +370,9 @@ function Set-CurrentNode {
 
     Set-WindowsVariable ComputerName -Value $Name
     Set-WindowsVariable SystemDrive -Value 'C:'
-    Set-WindowsVariable ProgramData -Value "$root/ProgramData"
-    Set-WindowsVariable SystemRoot, WinDir -Value "$root/Windows"
-    Set-WindowsVariable Temp, Tmp -Value "$root/Windows/Temp"
+    foreach ($variable in $FolderVariables.Keys) {
+        Set-WindowsVariable $variable -Value "$root/$($FolderVariables[$variable])"
+    }
     Set-WindowsVariable UserName -Value ($env:USERNAME ?? [Environment]::UserName)
 
     try {

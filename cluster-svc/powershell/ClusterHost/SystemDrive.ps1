@@ -13,6 +13,35 @@ $StandardFolders = [ordered] @{
     'users' = 'Users'
     'ProgramData' = @()
     'Program Files' = @()
+    'Program Files/Common Files' = @()
+    'Program Files (x86)' = @()
+    'Program Files (x86)/Common Files' = @()
+    'users/Public' = @()
+    'users/Administrator' = @()
+    'users/Administrator/AppData' = @()
+    'users/Administrator/AppData/Local' = @()
+    'users/Administrator/AppData/Roaming' = @()
+}
+
+# The variables that name those folders. If one were empty, a script that writes below it would write
+# to the root of this computer.
+$FolderVariables = @{
+    AllUsersProfile = 'ProgramData'
+    AppData = 'Users/Administrator/AppData/Roaming'
+    CommonProgramFiles = 'Program Files/Common Files'
+    'CommonProgramFiles(x86)' = 'Program Files (x86)/Common Files'
+    CommonProgramW6432 = 'Program Files/Common Files'
+    LocalAppData = 'Users/Administrator/AppData/Local'
+    ProgramData = 'ProgramData'
+    ProgramFiles = 'Program Files'
+    'ProgramFiles(x86)' = 'Program Files (x86)'
+    ProgramW6432 = 'Program Files'
+    Public = 'Users/Public'
+    SystemRoot = 'Windows'
+    Temp = 'Windows/Temp'
+    Tmp = 'Windows/Temp'
+    UserProfile = 'Users/Administrator'
+    WinDir = 'Windows'
 }
 
 # Creates the standard folders on a computer's drive, and returns the drive's folder.

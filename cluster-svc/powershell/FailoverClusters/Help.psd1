@@ -49,7 +49,7 @@
         'New-ClusterAffinityRule'             = 'Creates an affinity rule.', 'New-ClusterAffinityRule Apart -RuleType DifferentNode'
         'New-ClusterFaultDomain'              = 'Creates a site, rack or chassis.', 'New-ClusterFaultDomain -Name Oslo -Type Site'
         'New-ClusterGroupSet'                 = 'Creates a group set.', 'New-ClusterGroupSet -Name Frontend -Group Web'
-        'Remove-Cluster'                      = 'Stops a lab and deletes its folder, including all data on its disks.', 'Remove-Cluster Shop -Force'
+        'Remove-Cluster'                      = 'Stops a lab and deletes it, except for the disks that hold files.', 'Remove-Cluster Shop -Force'
         'Remove-ClusterAccess'                = 'Revokes read-only tokens.', 'Remove-ClusterAccess Monitor'
         'Remove-ClusterAffinityRule'          = 'Deletes affinity rules.', 'Remove-ClusterAffinityRule Apart'
         'Remove-ClusterCheckpoint'            = 'Removes a registry checkpoint from a resource.', 'Get-ClusterCheckpoint "Web Server" | Remove-ClusterCheckpoint -Force'

@@ -56,6 +56,7 @@ impl Claim {
         path: ClaimPath,
         record: &R,
     ) -> io::Result<Result<Claim, Option<R>>> {
+        path.lock_path().parent().map_or(Ok(()), wolfden_os::private_files::create_dir)?;
         for attempt in 0..CLAIM_ATTEMPTS {
             if attempt > 0 {
                 std::thread::sleep(CLAIM_RETRY_DELAY);

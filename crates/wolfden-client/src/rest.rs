@@ -24,6 +24,8 @@ pub use self::error::{Error, NoResponse, ResponseProblem};
 pub use self::server_sent_events::{Event, EventStream};
 use crate::tls;
 
+/// See [`Client::inside_lab`].
+pub const LAB_HEADER: &str = "x-wolfden-lab";
 /// Default timeout of a request, in addition to its `wait` time.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(75);
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
@@ -43,6 +45,7 @@ pub struct Client {
     timeout: Duration,
     consistent_reads: bool,
     on_stale_read: Option<fn()>,
+    lab_run: Option<String>,
     http: reqwest::Client,
 }
 
@@ -81,6 +84,7 @@ impl Client {
             timeout: REQUEST_TIMEOUT,
             consistent_reads: false,
             on_stale_read: None,
+            lab_run: None,
             http,
         })
     }
@@ -110,6 +114,12 @@ impl Client {
     #[must_use]
     pub fn on_stale_read(self, callback: fn()) -> Client {
         Client { on_stale_read: Some(callback), ..self }
+    }
+
+    /// Marks the requests as those of a lab's own processes. `run_id` identifies that run of the lab.
+    #[must_use]
+    pub fn inside_lab(self, run_id: Option<String>) -> Client {
+        Client { lab_run: run_id, ..self }
     }
 
     /// The bearer token.
@@ -301,8 +311,11 @@ impl<T> Call<T> {
             url.query_pairs_mut().append_pair("consistent", "true");
         }
 
-        let request =
+        let mut request =
             self.client.http.request(self.method.clone(), url).bearer_auth(&self.client.token);
+        if let Some(run_id) = &self.client.lab_run {
+            request = request.header(LAB_HEADER, run_id);
+        }
         Ok(match &self.body {
             Some((content_type, body)) => {
                 request.header("content-type", *content_type).body(body.clone())

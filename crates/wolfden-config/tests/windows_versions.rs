@@ -4,7 +4,7 @@
 use wolfden_api::{Millis, WindowsVersion};
 use wolfden_config::{Document, build_cluster, export, plan};
 use wolfden_engine::state::ClusterState;
-use wolfden_import::{Imported, Source, read_as};
+use wolfden_import::{Imported, Privacy, Source, read_as};
 
 use crate::common::converge;
 
@@ -15,8 +15,12 @@ const CMDLETS: &str = r#"[
 ]"#;
 
 fn import(windows: Option<WindowsVersion>) -> Imported {
-    read_as(&[Source { name: "cluster.json", bytes: CMDLETS.as_bytes() }], false, windows)
-        .expect("JSON of cmdlets")
+    read_as(
+        &[Source { name: "cluster.json", bytes: CMDLETS.as_bytes() }],
+        Privacy::HarmlessOnly,
+        windows,
+    )
+    .expect("JSON of cmdlets")
 }
 
 /// RestartPeriod and RetryPeriodOnFailure of the resource, in minutes.

@@ -123,6 +123,11 @@ impl<N: Ord + Clone, D: Ord> Topology<N, D> {
         self.devices.insert(device, site);
     }
 
+    /// Makes a device reachable from every site again.
+    pub fn remove_device(&mut self, device: &D) {
+        self.devices.remove(device);
+    }
+
     #[must_use]
     pub fn site_of_node(&self, node: &N) -> Option<&str> {
         self.nodes.get(node).map(|site| self.sites[*site].as_str())

@@ -152,13 +152,24 @@ enum SourceKind {
     Log,
 }
 
+/// Which of the real cluster's text an import keeps.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Privacy {
+    /// The private properties too, for an import that stays on this computer.
+    KeepText,
+    /// Names, and the private text that is known to be harmless.
+    HarmlessOnly,
+    /// None: the objects have pseudonyms.
+    Renamed,
+}
+
 /// Reads one cluster's files, in any order. With `rename`, the result has pseudonyms, and no text
 /// of the files.
 ///
 /// # Errors
 /// The unreadable file, and what was expected.
 pub fn read(sources: &[Source<'_>], rename: bool) -> Result<Imported, ImportError> {
-    read_as(sources, rename, None)
+    read_as(sources, if rename { Privacy::Renamed } else { Privacy::HarmlessOnly }, None)
 }
 
 /// Like [`read`]; `windows` takes the place of the version that the files name.
@@ -167,7 +178,7 @@ pub fn read(sources: &[Source<'_>], rename: bool) -> Result<Imported, ImportErro
 /// The unreadable file, and what was expected.
 pub fn read_as(
     sources: &[Source<'_>],
-    rename: bool,
+    privacy: Privacy,
     windows: Option<WindowsVersion>,
 ) -> Result<Imported, ImportError> {
     let mut texts = Vec::new();
@@ -215,12 +226,12 @@ pub fn read_as(
     gaps::report(&document, &mut merged);
 
     let MergedInput { known_states: state, mut findings, expressions, .. } = merged;
-    secrets::remove_secrets(&mut document, &mut findings);
+    secrets::remove_secrets(&mut document, privacy, &mut findings);
     let real = Imported { document, history, warnings, state, findings };
 
     // The steps below see only what is left after renaming, so their findings cannot quote a real
     // name.
-    let mut imported = if rename { anonymize::anonymize(&real) } else { real };
+    let mut imported = if privacy == Privacy::Renamed { anonymize::anonymize(&real) } else { real };
     if expressions.is_empty() {
         infer_dependencies::infer_all(&mut imported.document, &mut imported.findings);
     }

@@ -1,100 +1,79 @@
-//! Removes secrets from a real cluster's export: passwords, keys, tokens and permissions.
+//! Removes from a real cluster's export what other people must not see.
 //!
-//! A value is secret if its name suggests so or it contains a password. It is dropped, not masked,
-//! so no trace remains in the document.
+//! A value is dropped, not masked, so no trace of it remains in the document.
 
-use wolfden_api::names::fold;
-use wolfden_config::{Document, Findings, Setting, Settings, Treatment};
+use wolfden_api::built_in_types::{self, Class};
+use wolfden_api::names::same;
+use wolfden_api::secrets::Secrecy;
+use wolfden_config::{Document, Findings, Setting, SettingsAt, Treatment};
 
-/// Words in the names of values, folded. `ResourceData` is the encrypted password of a network
-/// name's computer object, and security descriptors name the accounts of a domain.
-const SECRET_NAME_PARTS: [&str; 14] = [
-    "PASSWORD",
-    "PASSWD",
-    "PWD",
-    "SECRET",
-    "TOKEN",
-    "CREDENTIAL",
-    "PRIVATEKEY",
-    "PRIMARYKEY",
-    "ACCESSKEY",
-    "RESOURCEDATA",
-    "SECURITY",
-    "CERTIFICATE",
-    "ENCRYPT",
-    "CRYPTO",
+use crate::Privacy;
+
+/// The types that pass their private properties on to a program.
+const PROGRAM_TYPES: [&str; 3] = [
+    built_in_types::GENERIC_APPLICATION,
+    built_in_types::GENERIC_SCRIPT,
+    built_in_types::GENERIC_SERVICE,
 ];
-/// Text that precedes a password in a connection string or a command line, folded.
-const PASSWORD_MARKERS: [&str; 6] =
-    ["PASSWORD=", "PWD=", "ACCOUNTKEY=", "SHAREDACCESS", "/PASSWORD:", "-PASSWORD "];
-/// Properties whose names match [`SECRET_NAME_PARTS`] but hold no secret.
-const HARMLESS: [&str; 3] = ["SecurityLevel", "SecurityLevelForStorage", "NetftIPSecEnabled"];
 
-/// Removes all secrets from the document, and records a finding for each object that had any.
-pub(super) fn remove_secrets(document: &mut Document, findings: &mut Findings) {
-    let mut clean = |subject: String, settings: &mut Settings| {
-        let mut dropped = Vec::new();
-        settings.retain(|name, setting| {
-            let is_secret = is_secret(name, setting);
-            if is_secret {
-                dropped.push(name.clone());
-            }
-            !is_secret
-        });
-        if !dropped.is_empty() {
-            findings.add(Treatment::Secret, subject, format!("{}: not kept", dropped.join(", ")));
+/// Removes the values that `privacy` does not keep, and records a finding for each object that had
+/// any.
+pub(super) fn remove_secrets(document: &mut Document, privacy: Privacy, findings: &mut Findings) {
+    let keeps_text = privacy == Privacy::KeepText;
+    let is_dropped = |name: &str, setting: &mut Setting, is_private: bool| {
+        let is_kept_text = keeps_text && !setting.strings_mut().is_empty();
+        match setting.secrecy(name) {
+            Secrecy::Harmless => false,
+            Secrecy::Unknown => is_private && privacy == Privacy::HarmlessOnly,
+            Secrecy::Secret => !is_kept_text,
         }
     };
 
-    clean("the cluster".to_owned(), &mut document.cluster.properties);
-    clean("the cluster".to_owned(), &mut document.cluster.parameters);
-
-    let nodes = document
-        .nodes
-        .iter_mut()
-        .map(|item| (&item.name, &mut item.properties, &mut item.parameters));
-    let networks = document
-        .networks
-        .iter_mut()
-        .map(|item| (&item.name, &mut item.properties, &mut item.parameters));
-    for (name, properties, parameters) in nodes.chain(networks) {
-        clean(format!("'{name}'"), properties);
-        clean(format!("'{name}'"), parameters);
-    }
-    for item in &mut document.resource_types {
-        clean(format!("resource type '{}'", item.name), &mut item.properties);
-        clean(format!("resource type '{}'", item.name), &mut item.parameters);
-    }
-
-    for group in &mut document.groups {
-        clean(format!("group '{}'", group.name), &mut group.properties);
-        clean(format!("group '{}'", group.name), &mut group.parameters);
-        for item in &mut group.resources {
-            let subject = format!("resource '{}'", item.name);
-            clean(subject.clone(), &mut item.properties);
-            clean(subject.clone(), &mut item.parameters);
-            item.keys.retain(|path, settings| {
-                clean(format!("{subject}, key '{path}'"), settings);
-                !has_secret_name(path)
-            });
-            // Checkpointed registry keys may contain anything.
-            for checkpoint in &mut item.checkpoints {
-                checkpoint.content.clear();
+    let mut incomplete = Vec::new();
+    for resource in document.groups.iter_mut().flat_map(|group| &mut group.resources) {
+        let mut parameters = resource.parameters.iter_mut();
+        if PROGRAM_TYPES.iter().any(|name| same(name, &resource.type_name))
+            && parameters.any(|(name, setting)| is_dropped(name, setting, true))
+        {
+            incomplete.push(resource.name.clone());
+        }
+        // A lab has a server of its own, and no use for the key of the real account.
+        if keeps_text && resource.class() == Class::CloudWitness {
+            resource.parameters.retain(|name, setting| setting.secrecy(name) != Secrecy::Secret);
+        }
+        // Checkpointed registry keys may contain anything.
+        for checkpoint in &mut resource.checkpoints {
+            checkpoint.content.clear();
+        }
+        let is_secret = |path: &str| Setting::Number(0).secrecy(path) == Secrecy::Secret;
+        resource.keys.retain(|path, _| {
+            let is_kept = keeps_text || !is_secret(path);
+            if !is_kept {
+                let subject = format!("resource '{}', key '{path}'", resource.name);
+                findings.add(Treatment::Secret, subject, "not kept");
             }
+            is_kept
+        });
+    }
+
+    for SettingsAt { place, is_private, settings } in document.settings_mut() {
+        let dropped =
+            settings.extract_if(.., |name, setting| is_dropped(name, setting, is_private));
+        let names: Vec<String> = dropped.map(|(name, _)| name).collect();
+        if !names.is_empty() {
+            findings.add(Treatment::Secret, place, format!("{}: not kept", names.join(", ")));
         }
     }
-}
 
-fn is_secret(name: &str, setting: &Setting) -> bool {
-    let mut setting = setting.clone();
-    let has_marker =
-        |text: &String| PASSWORD_MARKERS.iter().any(|marker| fold(text).contains(marker));
-    let is_harmless = HARMLESS.iter().any(|harmless| wolfden_api::names::same(harmless, name));
-    (has_secret_name(name) && !is_harmless)
-        || setting.strings_mut().into_iter().any(|text| has_marker(text))
-}
-
-fn has_secret_name(name: &str) -> bool {
-    let name: String = fold(name).chars().filter(|ch| ch.is_alphanumeric()).collect();
-    SECRET_NAME_PARTS.iter().any(|word| name.contains(word))
+    // A program must not run without a part of its settings. Without its target, it is simulated.
+    for resource in document.groups.iter_mut().flat_map(|group| &mut group.resources) {
+        if !incomplete.contains(&resource.name) {
+            continue;
+        }
+        let target =
+            built_in_types::find(&resource.type_name).and_then(|item| item.target_property);
+        resource.parameters.retain(|name, _| target.is_none_or(|target| !same(name, target)));
+        let reason = "it needs values that were not kept; to keep them, use --keep-private-text";
+        findings.add(Treatment::Simulated, format!("resource '{}'", resource.name), reason);
+    }
 }

@@ -7,7 +7,7 @@ use proptest::prelude::*;
 use wolfden_analysis::sweep;
 use wolfden_config::{Document, Format, Treatment, build_cluster, plan};
 use wolfden_engine::state::ResourceState;
-use wolfden_import::{Imported, Source, read};
+use wolfden_import::{Imported, Privacy, Source, read, read_as};
 use wolfden_view::states::GroupState;
 
 const RETAIL: &str = include_str!("../../../examples/exports/retail.reg");
@@ -141,6 +141,24 @@ fn import_removes_secrets_and_anonymizes_hosts() {
     let text = imported.document.to_text(Format::Toml);
     assert!(!text.contains("hunter2") && text.contains("Port = 5"), "{text}");
     assert!(!imported.findings.to_string().contains("hunter2"));
+}
+
+#[test]
+fn program_that_loses_private_text_is_simulated_unless_the_text_is_kept() {
+    let lines = "\"Type\"=\"Generic Script\"\n[KEY\\Parameters]\n\
+        \"ScriptFilepath\"=\"/opt/shop.sh\"\n\"Login\"=\"app hunter2\"\n";
+    let text = small_export(1, &[("Shop", lines)]);
+    for (privacy, is_kept) in [(Privacy::HarmlessOnly, false), (Privacy::KeepText, true)] {
+        let source = Source { name: "a file", bytes: text.as_bytes() };
+        let Imported { mut document, findings, .. } =
+            read_as(&[source], privacy, None).expect("a good export");
+        assert_eq!(document.to_text(Format::Toml).contains("hunter2"), is_kept);
+        assert_eq!(findings.to_string().contains("Login: not kept"), !is_kept);
+
+        wolfden_import::use_stand_ins(&mut document);
+        let (_, shop) = document.resource("Shop").expect("it was imported");
+        assert_eq!(shop.type_name == "Generic Script", is_kept);
+    }
 }
 
 /// A registry export with `nodes` nodes and one group. Each resource is a name and extra lines for

@@ -139,7 +139,8 @@ pub struct LockedFile {
 impl LockedFile {
     /// Locks the file, creating it and its folder when missing. `None` if it is already locked.
     pub fn try_lock(path: &Path) -> io::Result<Option<LockedFile>> {
-        if let Some(folder) = path.parent() {
+        // An existing folder may be the user's, and keeps its mode.
+        if let Some(folder) = path.parent().filter(|folder| !folder.is_dir()) {
             private_files::create_dir(folder)?;
         }
 

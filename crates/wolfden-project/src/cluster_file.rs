@@ -15,9 +15,10 @@ use wolfden_api::names::same;
 use wolfden_api::property_text::{self, COMMAND_LINE};
 use wolfden_api::rpc::Kind;
 use wolfden_config::{
-    Document, Format, NewCluster, Problem, ProblemSubject, Reference, Resource, ResourceType,
+    Document, Format, NewCluster, ParseError, Problem, ProblemSubject, Reference, Resource,
+    ResourceType,
 };
-use wolfden_import::Source;
+use wolfden_import::{Privacy, Source};
 
 /// The name of a project's configuration file.
 pub const PROJECT_FILE: &str = "cluster.toml";
@@ -63,7 +64,7 @@ impl ClusterFile {
         let is_foreign = wolfden_import::is_foreign(source);
         let mut text = String::new();
         let mut document = if is_foreign {
-            wolfden_import::read_as(&[source], false, windows)
+            wolfden_import::read_as(&[source], Privacy::KeepText, windows)
                 .map_err(|error| unreadable(&error))?
                 .document
         } else {
@@ -72,6 +73,15 @@ impl ClusterFile {
         };
         document.cluster.windows = windows.or(document.cluster.windows);
         Ok(ClusterFile { document, is_foreign, path: path.to_owned(), text })
+    }
+
+    /// A configuration file that had this text.
+    ///
+    /// # Errors
+    /// The text cannot be parsed.
+    pub fn parse(path: &Path, text: String) -> Result<ClusterFile, ParseError> {
+        let document = Document::parse(&text)?;
+        Ok(ClusterFile { document, is_foreign: false, path: path.to_owned(), text })
     }
 
     /// The file's absolute path. Links are resolved in its folder, but the file itself may be one.

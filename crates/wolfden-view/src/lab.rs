@@ -225,6 +225,8 @@ pub struct NewNode {
 pub struct EndRequest {
     /// Also delete the nodes' folders, the disks and all other files of the lab.
     pub delete: bool,
+    /// With `Delete`, keep the disks that hold files. A new lab in the same folder finds them.
+    pub keep_disks: bool,
 }
 
 /// `POST /lab/reset`.

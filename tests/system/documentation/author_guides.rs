@@ -394,7 +394,7 @@ check() {
     cluster resource create $1-server --group $1 --type $1
     cluster resource depend $1-server "[$1-disk] and [$1-ip]"
     cluster group online $1 --node n3 --wait 200
-    cluster lab client $1-server --client 'sh tests/client.sh' >lab 2>&1 &
+    cluster lab client $1-server --cluster WOLFDEN --client 'sh tests/client.sh' >lab 2>&1 &
     trap "kill $!" EXIT
     eventually "test \$(redis-cli -h 127.0.9.$3 llen numbers) -gt 5"
     cluster lab kill n3

@@ -8,6 +8,8 @@
 //! 3. `what-if`, asked before each command, predicts its result.
 //! 4. After each command, all displays agree with each other and with the real processes.
 //!
+//! A sequence ends with `lab reset`, every other one with `--configuration`.
+//!
 //! If a file can express a command, the lab gets it as `cluster apply` half of the time, and the
 //! scenario keeps the command.
 //!
@@ -15,7 +17,7 @@
 
 use std::collections::BTreeSet;
 use std::process::Command;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 use wolfden_analysis::forecast::{ClusterCopy, Forecast, Question, forecast};
@@ -166,6 +168,16 @@ fn compare_sequence(seed: u64) -> Result<(), String> {
     }
     let words = ["--cluster", lab.url(), "events", "--why", "--limit", "100"];
     println!("seed {seed}:\n{}", String::from_utf8_lossy(&run_cli(&test_dir, &words).stdout));
+
+    // Whatever faults are active, a reset finishes within the default wait.
+    let mut reset = vec!["--cluster", lab.url(), "lab", "reset"];
+    reset.extend(seed.is_multiple_of(2).then_some("--configuration"));
+    let began = Instant::now();
+    let output = run_cli(&test_dir, &reset);
+    if !output.status.success() || began.elapsed().as_secs() > DEFAULT_WAIT_S.into() {
+        let error = String::from_utf8_lossy(&output.stderr);
+        problems.push(format!("`{}` took {:?}: {error}", reset[2..].join(" "), began.elapsed()));
+    }
     lab.shutdown();
 
     for (number, text) in super::run(&test_dir, &scenario.join("\n"), &[]).failures {

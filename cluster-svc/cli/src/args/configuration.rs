@@ -8,7 +8,9 @@ use wolfden_api::WindowsVersion;
 /// `cluster export`
 ///
 /// The output is deterministic, so you can compare exports and keep them under version control. It
-/// uses names instead of IDs and can be applied to another cluster.
+/// uses names instead of IDs and can be applied to another cluster. Values that look like secrets are
+/// omitted, unless a file has stated them. An existing file is replaced only if it is an unedited
+/// export of the same cluster.
 #[derive(Args, Debug, Clone, PartialEq)]
 pub struct Export {
     /// The output file. The format is TOML unless the file name ends in .json [default: standard
@@ -20,7 +22,7 @@ pub struct Export {
 /// `cluster apply`
 ///
 /// Either all of the changes are applied or none are. Settings that are not in the file keep their
-/// current values. Applying the same file again changes nothing. Without --cluster, the command
+/// current values, unless the previous version of the lab's own file stated them. Applying the same file again changes nothing. Without --cluster, the command
 /// prefers the lab that was created from the file.
 #[derive(Args, Debug, Clone, PartialEq)]
 pub struct Apply {
@@ -51,6 +53,10 @@ pub struct Import {
     /// Replace all names with pseudonyms, and omit all free-form text. IP addresses are kept
     #[arg(long)]
     pub rename: bool,
+    /// Keep command lines and other private text, which may contain passwords. Use this only for an
+    /// import that stays on this computer
+    #[arg(long, conflicts_with = "rename")]
+    pub keep_private_text: bool,
     /// The Windows Server version of the original cluster: 2012R2, 2016, 2019, 2022 or 2025. By
     /// default, the version is detected from the imported files. If detection fails, the command
     /// assumes 2022

@@ -15,17 +15,18 @@ use wolfden_api::Time;
 use wolfden_api::codes::win32;
 use wolfden_api::names::same;
 use wolfden_client::rest::ImportOptions;
-use wolfden_config::{DEFAULT_CLUSTER_NAME, Document, Findings, Format};
-use wolfden_import::{Imported, Source};
-use wolfden_lab::{Application, ApplyError, LabFile, LabRecord, SourceFile, UpdateError};
+use wolfden_config::{Document, Findings, Format};
+use wolfden_import::{Imported, Privacy, Source};
+use wolfden_lab::{Application, ApplyError, Edit, LabFile, LabRecord, SourceFile, UpdateError};
 use wolfden_project::cluster_file::{self, ClusterFile};
 use wolfden_view::{ConfigurationView, rfc3339};
 
 use crate::args::{Apply, Common, Export, Import};
-use crate::commands::lab_lifecycle;
 use crate::error::{
     PathContext, into_usage_error, refuse_overwriting_input, state_not_reached, usage_error,
 };
+use crate::generated_files::{self, Origin};
+use crate::lab_choice;
 use crate::output::{self, write_text};
 use crate::scenario::report_assets;
 use crate::session::Session;
@@ -41,15 +42,23 @@ pub(crate) async fn export(session: &Session, options: &Export) -> Result<()> {
     };
     let text = session.client.export_configuration(format).await?;
 
+    let mut document = Document::parse(&text)?;
+    let stated = session.lab().map(|lab| wolfden_lab::stated_secrets(Path::new(&lab.dir)));
+    let omitted = document.omit_secrets(&stated.transpose()?.unwrap_or_default());
+
     match &options.file {
         Some(file) => {
-            let mut document = Document::parse(&text)?;
             cluster_file::make_paths_relative(&mut document, file);
-            write_private_file(file, &document.to_text(Format::detect(&text)))?;
-            session.print_text(&format!("Written to {}.\n", file.display()))
+            let origin = Origin::Export { cluster_id: &session.client.cluster().await?.id };
+            generated_files::write(file, &document.to_text(Format::detect(&text)), origin)?;
+            session.print_text(&format!("Written to {}.\n", file.display()))?;
         }
-        None => session.print_text(&text),
+        None => session.print_text(&document.to_text(Format::detect(&text)))?,
     }
+    for value in omitted {
+        eprintln!("{}", output::escape::escape_text(&format!("Omitted as a secret: {value}")));
+    }
+    Ok(())
 }
 
 /// `cluster apply` for the cluster that the user has named.
@@ -63,14 +72,13 @@ pub(crate) async fn apply_to_default(common: &Common, options: &Apply) -> Result
     let file = read_own_format(&options.file)?;
     let name = file.document.cluster.name.as_deref();
     let has_name = |lab: &LabRecord| name.is_some_and(|name| same(name, &lab.name));
-    let mut labs = lab_lifecycle::labs_of(&file);
+    let own = lab_choice::labs_whose_file(|source| source.is(&file));
+    let mut labs: Vec<LabRecord> = own.iter().filter_map(|lab| lab.running.clone()).collect();
     labs.sort_by_key(|lab| !has_name(lab));
     labs.extend(wolfden_lab::running_labs().into_iter().filter(has_name));
 
     let endpoint = labs.into_iter().next().map(|lab| lab.url);
-    let folder = lab_lifecycle::folder_for_name(name.unwrap_or(DEFAULT_CLUSTER_NAME));
-    let source = folder.map_or(Ok(None), |folder| SourceFile::load(&folder))?;
-    if endpoint.is_none() && source.is_some_and(|source| source.is(&file)) {
+    if endpoint.is_none() && !own.is_empty() {
         return Err(usage_error(
             "the lab of this file is not running. Run `cluster up FILE` to start the lab and apply \
              the file, or choose another cluster with --cluster.",
@@ -102,10 +110,8 @@ async fn apply_file(
         Some(lab) => as_file_of(lab, &file, is_named)?,
         None => None,
     };
-    let (mut document, problems) = match &own {
-        Some(own) => (own.document.clone(), Vec::new()),
-        None => file.with_absolute_paths(),
-    };
+    let (mut document, mut problems) = file.with_absolute_paths();
+    problems.retain(|_| own.is_none());
     // Outside a lab, a file that is missing here may exist on the cluster's machines.
     if !problems.is_empty() && lab.is_some() {
         return Err(file.error(&problems).into());
@@ -114,13 +120,18 @@ async fn apply_file(
         eprintln!("{warning}");
     }
 
+    let directory = lab.as_ref().map(|lab| Path::new(&lab.dir));
+    let mut edit = None;
+    if let Some((own, directory)) = own.as_ref().zip(directory) {
+        if !options.dry_run {
+            let report = own.follow_move(&session.client, directory).await;
+            eprint!("{}", report.map_err(update_error)?);
+        }
+        let compared = own.compare(&session.client, directory, options.exact).await;
+        document = edit.insert(compared.map_err(update_error)?).document.clone();
+    }
     let kept_name =
         lab.as_ref().filter(|_| !is_named).and_then(|lab| keep_name(&mut document, &lab.name));
-    let own = own.zip(lab).filter(|_| !options.dry_run);
-    if let Some((own, lab)) = &own {
-        let report = own.follow_move(&session.client, Path::new(&lab.dir)).await;
-        eprint!("{}", report.map_err(update_error)?);
-    }
 
     let options = ImportOptions { dry_run: options.dry_run, exact: options.exact };
     let mut application = match Application::begin(&session.client, &document, options).await {
@@ -128,11 +139,11 @@ async fn apply_file(
         result => result.map_err(to_command_error)?,
     };
     application.first.left_out.extend(kept_name);
-    finish(session, &application).await?;
-    if let Some((own, lab)) = &own {
-        own.mark_applied(Path::new(&lab.dir))?;
+    application.first.left_out.extend(edit.as_ref().and_then(|edit| edit.remark.clone()));
+    if let Some(directory) = directory.filter(|_| edit.is_none() && !options.dry_run) {
+        wolfden_lab::remember_secrets(directory, &document)?;
     }
-    Ok(())
+    finish(session, &application, edit.filter(|_| !options.dry_run)).await
 }
 
 /// The file with the options that the lab was created with, if the lab belongs to it. A lab whose file
@@ -178,20 +189,34 @@ fn keep_name(document: &mut Document, name: &str) -> Option<String> {
 
 /// Prints the differences, and makes the deferred changes. With `--wait`, also waits for the
 /// consequences of all changes.
-async fn finish(session: &Session, application: &Application<'_>) -> Result<()> {
+async fn finish(
+    session: &Session,
+    application: &Application<'_>,
+    edit: Option<Edit<'_>>,
+) -> Result<()> {
     let mut view = application.first.clone();
     // The first token knows what was pending before any of the changes.
     let wait_token = view.wait_token.take().filter(|_| session.wait.is_some());
     let is_unfinished = view.accepted
         && (view.has_deferred_steps() || (wait_token.is_some() && !view.differences.is_empty()));
     session.print(&view, || format_differences(application, is_unfinished))?;
-    if !is_unfinished {
-        return Ok(());
-    }
 
     let deadline =
         Instant::now() + Duration::from_secs(session.wait.unwrap_or(DEFAULT_WAIT_S).into());
     application.finish(deadline).await.map_err(to_command_error)?;
+    // The lab has the file now, even if one of its roles is about to fail.
+    if let Some(edit) = edit {
+        let report = edit.complete(&session.client).await.map_err(update_error)?;
+        if session.json {
+            eprint!("{report}");
+        } else {
+            session.print_text(&report)?;
+        }
+    }
+    if !is_unfinished {
+        return Ok(());
+    }
+
     if let Some(token) = wait_token {
         session.report_verdict(&session.continue_wait(&token, deadline).await?)?;
     }
@@ -211,6 +236,7 @@ fn to_command_error(error: ApplyError) -> anyhow::Error {
     match error {
         ApplyError::Invalid(_) => usage_error(error.to_string()),
         ApplyError::Pending(_) => state_not_reached(win32::ERROR_IO_PENDING, error.to_string()),
+        ApplyError::Unreadable(_) => error.into(),
         ApplyError::Request(error) => error.into(),
     }
 }
@@ -283,10 +309,8 @@ pub(crate) fn import_to_file(options: &Import, is_json: bool, out: &mut dyn Writ
     }
 
     if let Some(output) = &options.output {
-        write_private_file(
-            output,
-            &imported.document.to_text(Format::from_file_name(&output.to_string_lossy())),
-        )?;
+        let format = Format::from_file_name(&output.to_string_lossy());
+        generated_files::write(output, &imported.document.to_text(format), Origin::Import)?;
         let groups = imported.document.groups.len();
         let resources = imported.document.resources().count();
         text.push_str(&format!(
@@ -312,7 +336,7 @@ pub(crate) async fn import(session: &Session, options: &Import) -> Result<()> {
     }
     let options = ImportOptions { dry_run: options.dry_run, exact: false };
     let application = Application::begin(&session.client, &imported.document, options).await;
-    finish(session, &application.map_err(to_command_error)?).await
+    finish(session, &application.map_err(to_command_error)?, None).await
 }
 
 fn format_findings(findings: &Findings) -> String {
@@ -338,7 +362,12 @@ fn read_sources(options: &Import) -> Result<Imported> {
     }
     let sources: Vec<Source<'_>> =
         files.iter().map(|(name, bytes)| Source { name, bytes }).collect();
-    wolfden_import::read_as(&sources, options.rename, options.windows).map_err(into_usage_error)
+    let privacy = match (options.rename, options.keep_private_text) {
+        (true, _) => Privacy::Renamed,
+        (false, true) => Privacy::KeepText,
+        (false, false) => Privacy::HarmlessOnly,
+    };
+    wolfden_import::read_as(&sources, privacy, options.windows).map_err(into_usage_error)
 }
 
 fn read_file(path: &Path) -> Result<Vec<u8>> {

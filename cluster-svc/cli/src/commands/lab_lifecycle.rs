@@ -21,8 +21,8 @@ use wolfden_view::wait::{Goal, Wait};
 use crate::args::{Common, Demo, LabSetup, Up, WAIT_FOREVER};
 use crate::commands::configuration;
 use crate::error::{PathContext, state_not_reached, usage_error};
-use crate::output;
 use crate::session::Session;
+use crate::{lab_choice, output};
 
 /// Interval of polling whether the lab's process has exited.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
@@ -58,7 +58,9 @@ pub(crate) fn up(
             eprintln!("{warning}");
         }
     }
-    let mut running = labs_of(&file).into_iter().filter(|lab| same(&lab.name, &name));
+    let labs = lab_choice::labs_whose_file(|source| source.is(&file));
+    let mut running =
+        labs.into_iter().filter_map(|lab| lab.running).filter(|lab| same(&lab.name, &name));
     let dir = dir.or_else(|| running.next().map(|lab| lab.dir.into())).or(folder_for_name(&name));
     let Some(dir) = dir else {
         // The file's own mistake, such as an invalid name, is the more likely reason.
@@ -133,20 +135,6 @@ fn update_running(lab: &LabRecord, file: &LabFile, common: &Common) -> Result<()
         let deadline = Instant::now() + Duration::from_secs(seconds.into());
         session.report_verdict(&session.continue_wait(&wait.to_token(), deadline).await?)
     })
-}
-
-/// The running labs that belong to a file, the newest first.
-pub(crate) fn labs_of(file: &ClusterFile) -> Vec<LabRecord> {
-    let mut labs = wolfden_lab::running_labs();
-    labs.retain(|lab| match SourceFile::load(Path::new(&lab.dir)) {
-        Ok(source) => source.is_some_and(|source| source.is(file)),
-        // That lab is probably another project's, so it must not stop this command.
-        Err(error) => {
-            eprintln!("warning: {error}");
-            false
-        }
-    });
-    labs
 }
 
 /// The lab that runs in this folder.
@@ -258,7 +246,7 @@ pub(crate) fn list(is_json: bool, out: &mut dyn Write) -> Result<()> {
 
 /// `cluster down`. A stopped lab, or the lab of a file in another folder, is deleted only if
 /// `--cluster` or `dir` names it.
-pub(crate) async fn down(common: &Common, dir: Option<&Path>, delete: bool) -> Result<()> {
+pub(crate) async fn down(common: &Common, dir: Option<&Path>, request: EndRequest) -> Result<()> {
     let endpoint = common.endpoint.as_deref();
     let mut labs = wolfden_lab::running_labs();
     if let Some(dir) = dir {
@@ -268,7 +256,7 @@ pub(crate) async fn down(common: &Common, dir: Option<&Path>, delete: bool) -> R
         }
         labs = Vec::from_iter(lab_in(dir));
     } else if endpoint.is_some_and(wolfden_client::resolver::is_address) {
-        return crate::with_session(common, async |session| stop(session, delete).await).await;
+        return crate::with_session(common, async |session| stop(session, request).await).await;
     } else if let Some(name) = endpoint {
         // A lab with this name, even a stopped one, takes precedence over a node of another lab.
         let is_lab = labs.iter().any(|lab| same(&lab.name, name))
@@ -277,13 +265,15 @@ pub(crate) async fn down(common: &Common, dir: Option<&Path>, delete: bool) -> R
     }
 
     match labs.as_slice() {
-        [] => down_stopped(common, dir, delete).await,
+        [] => down_stopped(common, dir, request).await,
         [lab] => {
-            if delete && endpoint.is_none() && dir.is_none() {
+            let is_unnamed = endpoint.is_none() && dir.is_none();
+            if is_unnamed && lab_choice::project_lab()?.is_none() && request.delete {
                 refuse_lab_of_another_folder(lab)?;
+                lab_choice::refuse_project_without_lab()?;
             }
             let common = Common { endpoint: Some(lab.url.clone()), ..common.clone() };
-            crate::with_session(&common, async |session| stop(session, delete).await).await
+            crate::with_session(&common, async |session| stop(session, request).await).await
         }
         _ => {
             let choices: Vec<String> =
@@ -300,8 +290,7 @@ pub(crate) async fn down(common: &Common, dir: Option<&Path>, delete: bool) -> R
 fn refuse_lab_of_another_folder(lab: &LabRecord) -> Result<()> {
     let Some(source) = SourceFile::load(Path::new(&lab.dir))? else { return Ok(()) };
     // New-Cluster makes its lab from a temporary file, which belongs to no project.
-    let has_project = source.path.exists();
-    if !has_project || source.path.parent() == std::env::current_dir().ok().as_deref() {
+    if !source.path.exists() {
         return Ok(());
     }
     Err(usage_error(format!(
@@ -312,11 +301,11 @@ fn refuse_lab_of_another_folder(lab: &LabRecord) -> Result<()> {
     )))
 }
 
-async fn down_stopped(common: &Common, dir: Option<&Path>, delete: bool) -> Result<()> {
+async fn down_stopped(common: &Common, dir: Option<&Path>, request: EndRequest) -> Result<()> {
     let folder = match (dir, common.endpoint.as_deref()) {
         (Some(dir), _) => dir.canonicalize().with_path(dir)?,
         (None, Some(name)) => folder_of_stopped_lab(name)?,
-        (None, None) if delete => {
+        (None, None) if request.delete => {
             return Err(usage_error(
                 "no labs are running. To delete a stopped lab, name it with --cluster or --dir.",
             ));
@@ -324,12 +313,12 @@ async fn down_stopped(common: &Common, dir: Option<&Path>, delete: bool) -> Resu
         (None, None) => return Err(usage_error("no labs are running.")),
     };
     let directory = folder.display().to_string();
-    if !delete {
+    if !request.delete {
         return Err(usage_error(format!("the lab is not running; its files are in {directory}.")));
     }
 
-    wolfden_lab::delete_stopped(&folder).await?;
-    let (result, text) = describe_stopped(&directory, delete);
+    wolfden_lab::delete_stopped(&folder, request.keep_disks).await?;
+    let (result, text) = describe_stopped(&directory, request);
     let text = if common.json { format!("{result:#}\n") } else { text };
     output::write_text(&mut std::io::stdout(), &text)
 }
@@ -351,11 +340,11 @@ fn folder_of_stopped_lab(name: &str) -> Result<PathBuf> {
 }
 
 /// Stops a running lab, and waits for its process to exit.
-pub(crate) async fn stop(session: &Session, delete: bool) -> Result<()> {
+pub(crate) async fn stop(session: &Session, request: EndRequest) -> Result<()> {
     let pid = i32::try_from(session.client.lab().await?.process_id)?;
     // The start time distinguishes the lab's process from a later process with the same ID.
     let start_time = process_info::start_time(pid);
-    let lab = session.client.lab_end(EndRequest { delete }).await?;
+    let lab = session.client.lab_end(request).await?;
 
     let seconds = session.wait.unwrap_or(WAIT_FOREVER);
     let exited = async {
@@ -371,16 +360,24 @@ pub(crate) async fn stop(session: &Session, delete: bool) -> Result<()> {
         return Err(state_not_reached(win32::ERROR_TIMEOUT, message));
     }
 
-    let (result, text) = describe_stopped(&lab.directory, delete);
+    let (result, text) = describe_stopped(&lab.directory, request);
     session.print(&result, || text)
 }
 
 /// The result of `cluster down`, as JSON and as text.
-fn describe_stopped(directory: &str, delete: bool) -> (Value, String) {
+fn describe_stopped(directory: &str, request: EndRequest) -> (Value, String) {
     let is_kept = std::fs::read_dir(directory).is_ok_and(|mut entries| entries.next().is_some());
+    let mut disks = wolfden_lab::disks_of(Path::new(directory));
+    disks.retain(|_| request.keep_disks);
+    disks.sort();
     let text = if !is_kept {
         format!("The lab has stopped and its files were deleted.\nThey were in {directory}.\n")
-    } else if delete {
+    } else if !disks.is_empty() {
+        let lines: String = disks.iter().map(|disk| format!("    {}\n", disk.display())).collect();
+        format!(
+            "The lab has stopped and was deleted, except for the disks that hold files:\n{lines}"
+        )
+    } else if request.delete {
         format!(
             "The lab has stopped. The remaining files in {directory} do not belong to the lab or \
              could not be deleted.\n"
@@ -389,5 +386,9 @@ fn describe_stopped(directory: &str, delete: bool) -> (Value, String) {
         let quoted = shlex::try_quote(directory).unwrap_or_default();
         format!("The lab has stopped. To start it again: cluster up --dir {quoted}\n")
     };
-    (json!({ "Directory": directory, "Deleted": !is_kept }), text)
+    let mut result = json!({ "Directory": directory, "Deleted": !is_kept });
+    if request.keep_disks {
+        result["KeptDisks"] = disks.iter().map(|disk| disk.display().to_string()).collect();
+    }
+    (result, text)
 }

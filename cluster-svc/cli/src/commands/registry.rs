@@ -151,7 +151,7 @@ fn deliver_export(text: String, file: Option<&Path>) -> Result<String> {
     let printed = match file {
         Some(file) => {
             let bytes = reg_text::encode(&text);
-            std::fs::write(file, bytes).with_path(file)?;
+            wolfden_os::private_files::write_output(file, bytes).with_path(file)?;
             format!("Written to {}.\n", file.display())
         }
         // Escape control characters for a terminal; a pipe gets the text unchanged.

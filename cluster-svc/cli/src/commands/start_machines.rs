@@ -57,8 +57,9 @@ impl LocalNode {
             }));
         }
 
-        let is_for_other_cluster =
-            common.endpoint.is_some() || !wolfden_lab::running_labs().is_empty();
+        let is_for_other_cluster = common.endpoint.is_some()
+            || !wolfden_lab::running_labs().is_empty()
+            || !crate::lab_choice::labs_of_project().is_empty();
         if is_for_other_cluster {
             return Ok(None);
         }

@@ -1,9 +1,13 @@
 //! A user's file, checked for a lab.
 
+use std::path::Path;
+
 use wolfden_config::Document;
 use wolfden_project::cluster_file::{ClusterFile, FileError};
 
 use crate::description::prepare_document;
+use crate::error::LabError;
+use crate::folder::applied_file;
 use crate::folder::source_file::{Overrides, SourceFile};
 
 /// A file from which a lab can be created.
@@ -31,5 +35,12 @@ impl LabFile {
         let source =
             SourceFile { path: file.absolute_path(), content, overrides, is_applied: true };
         Ok(LabFile { document, file, source })
+    }
+
+    /// Records that the lab in `directory` has this version of the file.
+    pub(crate) fn mark_applied(&self, directory: &Path) -> Result<(), LabError> {
+        applied_file::save(directory, &self.document)?;
+        let saved = self.source.save(directory);
+        saved.map_err(|error| LabError::Directory { path: directory.to_owned(), error })
     }
 }

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use wolfden_api::RequestError;
 use wolfden_api::codes::win32;
 use wolfden_client::rest::{self, ImportOptions};
-use wolfden_config::{Document, Format, Problem};
+use wolfden_config::{Document, Format, ParseError, Problem};
 use wolfden_view::admin_command::is_busy;
 use wolfden_view::request::SetQuorum;
 use wolfden_view::{ConfigurationView, ProblemView, RefusalView};
@@ -36,6 +36,8 @@ pub enum ApplyError {
     Invalid(Vec<Problem>),
     #[error("the configuration was accepted, but some changes are still pending: {0}")]
     Pending(String),
+    #[error("the cluster's export cannot be read: {0}")]
+    Unreadable(ParseError),
     #[error(transparent)]
     Request(#[from] rest::Error),
 }
@@ -90,6 +92,13 @@ impl<'a> Application<'a> {
             }
             tokio::time::sleep(RETRY_INTERVAL).await;
         }
+    }
+
+    /// Leaves only the quorum to [`Application::finish`]. To repeat the whole document would undo what
+    /// the new resources have stored since.
+    pub(crate) fn reduced_to_quorum(self, document: &Document) -> Application<'a> {
+        let rest = Document { quorum: document.quorum.clone(), ..Document::default() };
+        Application { text: rest.to_text(Format::Json), options: ImportOptions::default(), ..self }
     }
 
     /// Repeats the request until no deferred step is left.

@@ -38,6 +38,7 @@ async fn apply_document(lab: &LabState, document: &Document) -> Result<(), LabEr
     }
     surroundings::set_client(lab, document, false)
         .map_err(|refusal| LabError::Configuration(refusal.message))?;
+    surroundings::save_starting_sites(lab, document)?;
     starting_document::mark_complete(&lab.directory)
         .map_err(|error| LabError::Directory { path: lab.directory.clone(), error })
 }
@@ -53,6 +54,7 @@ async fn run_step(lab: &LabState, step: CreationStep) -> Result<(), ApplyError> 
         }
         CreationStep::Apply { document, exact } => {
             let application = Application::begin_patiently(&lab.rest, &document, exact).await?;
+            let application = application.reduced_to_quorum(&document);
             application.finish(Instant::now() + Duration::from_secs(SETTLE_SECONDS.into())).await?;
         }
     }

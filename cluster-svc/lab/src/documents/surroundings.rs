@@ -7,7 +7,7 @@ use wolfden_api::Refusal;
 use wolfden_api::codes::win32;
 use wolfden_api::link::LinkQuality;
 use wolfden_api::names::same;
-use wolfden_config::{Document, Lab, SiteLink};
+use wolfden_config::{Document, Lab, OMITTED, Part, SiteLink};
 use wolfden_history::{Command, Fact};
 use wolfden_os::private_files;
 use wolfden_view::DifferenceView;
@@ -101,6 +101,8 @@ pub(crate) fn differences(lab: &LabState, document: &Document, exact: bool) -> V
         details.push(format!("client -> {command}"));
     }
 
+    let stated = StatedSites::load(&lab.directory).ok().flatten();
+    let changed_links = stated.unwrap_or_default().changed_links;
     let state = lab.state();
     let current_site = state.sites.site_of_device(&());
     if let Some(wanted) =
@@ -108,16 +110,23 @@ pub(crate) fn differences(lab: &LabState, document: &Document, exact: bool) -> V
     {
         details.push(format!("witness_site: {} -> {wanted}", current_site.unwrap_or("not set")));
     }
+    let withdrawn = document.withdrawn_from_cluster();
+    if let Some(site) = current_site.filter(|_| withdrawn.contains(&Part::WitnessSite)) {
+        details.push(format!("witness_site: {site} -> not set"));
+    }
     for link in &document.site_links {
-        let current = state.sites.links().find(|(a, b, _)| connects(link, a, b));
+        let current = state.sites.links().find(|(a, b, _)| link.connects(&[a, b]));
         let wanted = link.quality().unwrap_or_default();
         if current.map(|(_, _, quality)| quality).unwrap_or_default() != wanted {
             let [a, b] = &link.sites;
             details.push(format!("the link between {a} and {b} -> {wanted}"));
         }
     }
-    for (a, b, quality) in state.sites.links().filter(|_| exact) {
-        if !document.site_links.iter().any(|link| connects(link, a, b)) {
+    for (a, b, quality) in state.sites.links() {
+        let link = SiteLink::new([a.to_owned(), b.to_owned()], quality);
+        let is_listed = document.site_links.iter().any(|listed| listed.connects(&link.sites));
+        let is_changed = changed_links.iter().any(|changed| changed.connects(&link.sites));
+        if !is_listed && (exact || (withdraws_link(document, &link) && !is_changed)) {
             details.push(format!("the link between {a} and {b}: {quality} -> not set"));
         }
     }
@@ -164,7 +173,9 @@ pub(crate) fn set_client(lab: &LabState, document: &Document, exact: bool) -> Re
 }
 
 fn has_other_client(lab: &LabState, document: &Document, exact: bool) -> bool {
-    (exact || document.client.is_some()) && document.client != lab.state().client_command
+    let is_withdrawn = document.withdrawn_from_cluster().contains(&Part::Client);
+    (exact || is_withdrawn || document.client.is_some())
+        && document.client != lab.state().client_command
 }
 
 /// Places the witness and sets the links that the document lists. With `exact`, all other links
@@ -174,56 +185,61 @@ pub(crate) async fn set_sites(
     document: &Document,
     exact: bool,
 ) -> Result<(), Refusal> {
-    let mut stated =
-        StatedSites::load(&lab.directory).map_err(LabError::into_refusal)?.unwrap_or_default();
-    let is_replaced = |SiteLink { sites: [a, b], .. }: &SiteLink| {
-        exact || document.site_links.iter().any(|link| connects(link, a, b))
-    };
-    stated.links.retain(|link| !is_replaced(link));
-    stated.links.extend(document.site_links.iter().cloned());
-    stated.witness_site = witness_site(document).map(str::to_owned).or(stated.witness_site);
-    stated.save(&lab.directory).map_err(|error| {
-        Refusal::new(win32::ERROR_ACCESS_DENIED, format!("the lab cannot save its sites: {error}"))
-    })?;
+    let edit = |stated: &mut StatedSites| {
+        let is_replaced = |old: &SiteLink| {
+            exact || document.site_links.iter().any(|link| link.connects(&old.sites))
+        };
+        stated.changed_links.retain(|link| !is_replaced(link));
+        stated.links.retain(|link| !is_replaced(link) && !withdraws_link(document, link));
+        stated.links.extend(document.site_links.iter().cloned());
 
-    change_sites(lab, &document.site_links, witness_site(document), exact).await
+        let is_withdrawn = document.withdrawn_from_cluster().contains(&Part::WitnessSite);
+        let kept = stated.witness_site.take().filter(|_| !is_withdrawn);
+        stated.witness_site = witness_site(document).map(str::to_owned).or(kept);
+    };
+    change_sites(lab, &StatedSites::edit(&lab.directory, edit).map_err(LabError::into_refusal)?)
+        .await
 }
 
-/// Gives a lab that has just started the sites that documents have stated.
+/// Replaces all records of sites with what a new cluster's document states. They take effect with
+/// [`load_sites`].
+pub(crate) fn save_starting_sites(lab: &LabState, document: &Document) -> Result<(), LabError> {
+    let starting = StatedSites {
+        links: document.site_links.clone(),
+        changed_links: Vec::new(),
+        witness_site: witness_site(document).map(str::to_owned),
+    };
+    StatedSites::edit(&lab.directory, |stated| *stated = starting).map(drop)
+}
+
+/// Gives a lab that has just started its sites.
 pub(crate) async fn load_sites(lab: &LabState) -> Result<(), Refusal> {
     match StatedSites::load(&lab.directory).map_err(LabError::into_refusal)? {
-        Some(stated) => {
-            change_sites(lab, &stated.links, stated.witness_site.as_deref(), false).await
-        }
+        Some(stated) => change_sites(lab, &stated).await,
         None => set_sites(lab, &lab.document, false).await,
     }
 }
 
 /// Undoes every delay and loss between sites that no document has stated.
 pub(crate) async fn restore_links(lab: &LabState) -> Result<(), Refusal> {
-    let stated =
-        StatedSites::load(&lab.directory).map_err(LabError::into_refusal)?.unwrap_or_default();
-    change_sites(lab, &stated.links, None, true).await
+    let stated = StatedSites::edit(&lab.directory, |stated| stated.changed_links.clear());
+    change_sites(lab, &stated.map_err(LabError::into_refusal)?).await
 }
 
-async fn change_sites(
-    lab: &LabState,
-    links: &[SiteLink],
-    witness_site: Option<&str>,
-    exact: bool,
-) -> Result<(), Refusal> {
+async fn change_sites(lab: &LabState, stated: &StatedSites) -> Result<(), Refusal> {
     {
         let mut state = lab.state();
         let before = state.sites.clone();
-        for (a, b, _) in before.links().filter(|_| exact) {
+        for (a, b, _) in before.links() {
             state.sites.set_quality(a, b, LinkQuality::default());
         }
-        for link in links {
+        for link in stated.links.iter().chain(&stated.changed_links) {
             let [a, b] = &link.sites;
             state.sites.set_quality(a, b, link.quality().unwrap_or_default());
         }
-        if let Some(site) = witness_site {
-            state.sites.place_device(site, ());
+        match &stated.witness_site {
+            Some(site) => state.sites.place_device(site, ()),
+            None => state.sites.remove_device(&()),
         }
         if state.sites == before {
             return Ok(());
@@ -237,13 +253,13 @@ async fn change_sites(
             lab.history.record(Fact::Command(Command::link(a, b, quality)));
         }
     }
-    sites::announce_sites(lab, "the sites and their links are as the file describes".to_owned())
+    sites::announce_sites(lab, "the witness's site and the links between sites were set".to_owned())
         .await
 }
 
-fn connects(link: &SiteLink, site: &str, other: &str) -> bool {
-    let [a, b] = &link.sites;
-    (same(a, site) && same(b, other)) || (same(b, site) && same(a, other))
+fn withdraws_link(document: &Document, link: &SiteLink) -> bool {
+    let mut parts = document.withdrawn_from_cluster().iter();
+    parts.any(|part| matches!(part, Part::Link(sites) if link.connects(sites)))
 }
 
 fn witness_site(document: &Document) -> Option<&str> {
@@ -255,7 +271,7 @@ fn changed_files<'a>(
     wanted: &'a Lab,
 ) -> impl Iterator<Item = (&'a String, &'a String)> {
     let shared = lab.directory.join("shared");
-    let files = wanted.files.iter();
+    let files = wanted.files.iter().filter(|(_, text)| *text != OMITTED);
     files.filter(move |(name, text)| {
         fs::read_to_string(shared.join(name)).ok().as_ref() != Some(text)
     })

@@ -18,10 +18,10 @@ use wolfden_view::simulation::decode_state;
 
 use crate::description::lab_file::LabFile;
 use crate::documents::apply::{Application, ApplyError, SETTLE_SECONDS, send};
-use crate::documents::references;
+use crate::documents::{edit, references};
 use crate::error::LabError;
 use crate::folder::source_file::SourceFile;
-use crate::folder::starting_document;
+use crate::folder::{applied_file, starting_document};
 use crate::nodes::health;
 use crate::state::LabState;
 
@@ -75,6 +75,12 @@ fn hold_file(directory: &Path) -> PathBuf {
 /// Updates a lab that is starting, once it has quorum. Returns a report for the user. A lab that
 /// `is_new` has just been created from its file.
 pub(crate) async fn run(lab: &LabState, is_new: bool) -> Result<String, UpdateError> {
+    let report = update_with_quorum(lab, is_new).await;
+    lab.is_setting_up.send_replace(false);
+    report
+}
+
+async fn update_with_quorum(lab: &LabState, is_new: bool) -> Result<String, UpdateError> {
     while health::quorate_apis(lab).is_empty() {
         tokio::time::sleep(QUORUM_POLL_INTERVAL).await;
         health::poll_health(lab).await;
@@ -97,7 +103,7 @@ pub(crate) async fn run(lab: &LabState, is_new: bool) -> Result<String, UpdateEr
 
 impl LabFile {
     /// Applies this file to the running lab in `directory`, if it has changed since the lab last read
-    /// it. Nothing is deleted. Returns a report for the user, each line of which ends with a newline.
+    /// it. What only the previous version stated is undone. Returns a report for the user, each line of which ends with a newline.
     ///
     /// # Errors
     /// [`UpdateError`]. The next call tries again.
@@ -114,8 +120,9 @@ impl LabFile {
         let mut report = self.follow_move(cluster, directory).await?;
         let has_changed = SourceFile::load(directory)?.as_ref() != Some(&self.source);
         if has_changed {
-            let application =
-                match Application::begin_patiently(cluster, &self.document, false).await {
+            let edit = self.compare(cluster, directory, false).await?;
+            let mut application =
+                match Application::begin_patiently(cluster, &edit.document, false).await {
                     Err(ApplyError::Invalid(problems)) => {
                         return Err(UpdateError::File(self.file.error(&problems)));
                     }
@@ -124,18 +131,22 @@ impl LabFile {
             // The deferred steps may wait for roles to start or to move.
             release_roles(cluster, directory).await?;
             application.finish(Instant::now() + Duration::from_secs(SETTLE_SECONDS.into())).await?;
-            self.mark_applied(directory)?;
 
-            let changes = application.first.to_lines();
+            application.first.later.clear();
+            application.first.left_out.extend(edit.remark.clone());
+            let changes = application.first.to_lines() + &edit.complete(cluster).await?;
             if !changes.is_empty() {
                 report +=
                     &format!("The file was applied:\n{changes}{}", application.restart_advice());
             }
         }
 
+        // Even `--exact` keeps a script that was edited in the lab.
+        let mut document = self.document.clone();
+        document.lab.files.clear();
         let exact = ImportOptions { dry_run: true, exact: true };
         if let Ok(Application { mut first, .. }) =
-            Application::begin(cluster, &self.document, exact).await
+            Application::begin(cluster, &document, exact).await
             && !first.differences.is_empty()
         {
             first.later.clear();
@@ -179,18 +190,14 @@ impl LabFile {
         report += &change_paths(cluster, redirect).await?;
         let mut starting = starting_document::load(directory)?;
         replace_paths(&mut starting, redirect);
+        if let Some(mut applied) = applied_file::load(directory)? {
+            replace_paths(&mut applied, redirect);
+            applied_file::save(directory, &applied)?;
+        }
         starting_document::replace(directory, &starting)
             .and_then(|()| SourceFile { path: path.clone(), ..recorded }.save(directory))
             .map_err(folder_error(directory))?;
         Ok(report)
-    }
-
-    /// Records that the lab in `directory` has read this version of the file.
-    ///
-    /// # Errors
-    /// [`LabError::Directory`].
-    pub fn mark_applied(&self, directory: &Path) -> Result<(), LabError> {
-        self.source.save(directory).map_err(folder_error(directory))
     }
 }
 
@@ -200,9 +207,7 @@ async fn change_paths(
     cluster: &rest::Client,
     change: impl Fn(&str) -> String,
 ) -> Result<String, ApplyError> {
-    let consistent = cluster.clone().with_consistent_reads(true);
-    let text = send(|| consistent.export_configuration("json")).await?;
-    let Ok(exported) = Document::parse(&text) else { return Ok(String::new()) };
+    let exported = edit::export(cluster).await?;
 
     // Only what can hold a path is applied, and the resources that references name.
     let mut document = Document { client: exported.client, ..Document::default() };
@@ -234,6 +239,6 @@ fn replace_paths(document: &mut Document, change: impl Fn(&str) -> String) {
     }
 }
 
-fn folder_error(directory: &Path) -> impl Fn(io::Error) -> LabError {
+pub(super) fn folder_error(directory: &Path) -> impl Fn(io::Error) -> LabError {
     move |error| LabError::Directory { path: directory.to_owned(), error }
 }

@@ -3,7 +3,7 @@
 //!
 //! Each node delays and drops the messages that it receives, and delays its accesses to the witness.
 //! Other disks and shares have no site. The nodes' sites are read from the cluster configuration.
-//! Changes to the witness's site and to the links last until the lab stops.
+//! The witness's site and the links are kept in the lab's folder.
 
 use std::sync::Arc;
 
@@ -11,12 +11,15 @@ use futures_util::future::join_all;
 use wolfden_api::codes::win32;
 use wolfden_api::rpc::Kind;
 use wolfden_api::{Refusal, names};
+use wolfden_config::SiteLink;
 use wolfden_engine::state::parse_fault_domain;
 use wolfden_engine::state::properties::common::node::FAULT_DOMAIN_ID;
 use wolfden_history::{Command, Fact};
 use wolfden_view::lab::SiteAction;
 use wolfden_view::request::ObjectPatch;
 
+use crate::error::LabError;
+use crate::folder::stated_sites::StatedSites;
 use crate::nodes::{configuration, paths};
 use crate::options::MAX_NODES;
 use crate::processes::actions;
@@ -42,6 +45,12 @@ pub(crate) async fn change_site(
             quality
                 .check()
                 .map_err(|error| Refusal::new(win32::ERROR_INVALID_PARAMETER, error.to_string()))?;
+            let link = SiteLink::new([site.clone(), to.clone()], quality);
+            let save = |stated: &mut StatedSites| {
+                stated.changed_links.retain(|other| !other.connects(&link.sites));
+                stated.changed_links.push(link);
+            };
+            StatedSites::edit(&lab.directory, save).map_err(LabError::into_refusal)?;
             lab.state().sites.set_quality(&site, &to, quality);
             lab.history.record(Fact::Command(Command::link(&site, &to, quality)));
             announce_sites(lab, format!("the link between sites {site} and {to} has {quality}"))
@@ -124,6 +133,8 @@ async fn place_at_site(
     lab.state().sites.add_site(&site);
     configuration::refresh_sites(lab).await;
     if witness {
+        StatedSites::edit(&lab.directory, |stated| stated.witness_site = Some(site.clone()))
+            .map_err(LabError::into_refusal)?;
         lab.state().sites.place_device(&site, ());
         placed.push("the witness".to_owned());
     }

@@ -1,9 +1,11 @@
-//! Reads the JSON files in a lab's folder.
+//! Reads and writes the JSON files in a lab's folder.
 
 use std::io::ErrorKind;
 use std::path::Path;
 
+use serde::Serialize;
 use serde::de::DeserializeOwned;
+use wolfden_os::private_files;
 
 use crate::error::LabError;
 
@@ -21,4 +23,10 @@ pub(crate) fn load<T: DeserializeOwned>(path: &Path) -> Result<Option<T>, LabErr
         return Ok(None);
     }
     Err(LabError::Directory { path: path.to_owned(), error })
+}
+
+pub(crate) fn save(path: &Path, content: &impl Serialize) -> Result<(), LabError> {
+    let text = serde_json::to_vec(content).expect("its maps have text keys");
+    private_files::replace(path, text)
+        .map_err(|error| LabError::Directory { path: path.to_owned(), error })
 }

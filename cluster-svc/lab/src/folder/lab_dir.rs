@@ -30,7 +30,7 @@ use wolfden_os::{private_files, searchable_dirs};
 
 use super::LOCK_FILE;
 use crate::error::LabError;
-use crate::folder::{OWN_ENTRIES, node_list};
+use crate::folder::{OWN_ENTRIES, disk_contents, node_list};
 use crate::{folder, print_line};
 
 /// Entries that the system puts into a folder which its user considers empty.
@@ -96,13 +96,13 @@ pub fn has_cluster(folder: &Path) -> bool {
 ///
 /// # Errors
 /// [`LabError::NoLab`], or those of locking and deleting the folder.
-pub async fn delete_stopped(path: &Path) -> Result<(), LabError> {
+pub async fn delete_stopped(path: &Path, keeps_disks: bool) -> Result<(), LabError> {
     if !is_lab(path) {
         return Err(LabError::NoLab(path.to_owned()));
     }
     let folder = LabDir::lock(Some(path)).await?;
     folder.wait_for_orphans().await;
-    let result = folder.delete();
+    let result = folder.delete(keeps_disks);
     folder.release();
     result
 }
@@ -263,13 +263,29 @@ impl LabDir {
     }
 
     /// Deletes the folders of the nodes and [`OWN_ENTRIES`], and the folder itself if a lab created
-    /// it. All of the lab's nodes must have exited.
+    /// it. All of the lab's nodes must have exited. With `keeps_disks`, the disks that hold the user's
+    /// files stay for the next lab in this folder.
     ///
     /// # Errors
     /// [`LabError::NotDeleted`] for the first entry that remains. The folder then still counts as a
     /// lab, so that the deletion can be repeated.
-    pub(crate) fn delete(&self) -> Result<(), LabError> {
-        self.delete_except(&BTreeSet::new())
+    pub(crate) fn delete(&self, keeps_disks: bool) -> Result<(), LabError> {
+        let (kept, mut surplus): (Vec<PathBuf>, Vec<PathBuf>) = crate::disks_of(&self.path)
+            .into_iter()
+            .partition(|disk| keeps_disks && disk_contents::has_user_files(disk));
+        if kept.is_empty() {
+            return self.delete_except(&BTreeSet::new());
+        }
+
+        self.delete_except(&["shared".into(), LOCK_FILE.into()].into())?;
+        let shared = std::fs::read_dir(self.path.join("shared")).into_iter().flatten().flatten();
+        surplus.extend(shared.map(|entry| entry.path()).filter(|path| !kept[0].starts_with(path)));
+        let own_disks = kept.iter().filter(|disk| !disk.is_symlink());
+        surplus.extend(own_disks.flat_map(|disk| disk_contents::cluster_entries(disk)));
+        for path in surplus {
+            private_files::remove(&path).map_err(|error| LabError::NotDeleted { path, error })?;
+        }
+        Ok(())
     }
 
     /// Like [`LabDir::delete`], but keeps whatever was there before this run.

@@ -80,6 +80,16 @@ impl SourceFile {
     pub fn is(&self, file: &ClusterFile) -> bool {
         self.path == file.absolute_path() || (!self.path.exists() && self.content == file.content())
     }
+
+    /// Whether the file is in this folder, which it may have been moved to.
+    #[must_use]
+    pub fn is_in(&self, folder: &Path) -> bool {
+        if self.path.exists() {
+            return self.path.parent() == Some(folder);
+        }
+        let moved = folder.join(self.path.file_name().unwrap_or_default());
+        std::fs::read(moved).is_ok_and(|content| content == self.content.as_bytes())
+    }
 }
 
 impl Overrides {

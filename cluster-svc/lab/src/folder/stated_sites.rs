@@ -1,19 +1,20 @@
-//! What the documents that were applied to a lab state about its sites. Unlike a slow link that was
-//! injected as a fault, this outlasts a reset and a restart.
+//! The witness's site and the links between sites, which the cluster's configuration does not hold.
 
-use std::io;
 use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 use wolfden_config::SiteLink;
-use wolfden_os::private_files;
 
 use super::{SITES_FILE, json_file};
 use crate::error::LabError;
 
 #[derive(Default, Serialize, Deserialize)]
 pub(crate) struct StatedSites {
+    /// What the documents that were applied to the lab state. A reset returns to this.
     pub(crate) links: Vec<SiteLink>,
+    /// What commands have set since, which takes precedence.
+    #[serde(default)]
+    pub(crate) changed_links: Vec<SiteLink>,
     pub(crate) witness_site: Option<String>,
 }
 
@@ -23,7 +24,14 @@ impl StatedSites {
         json_file::load(&directory.join(SITES_FILE))
     }
 
-    pub(crate) fn save(&self, directory: &Path) -> io::Result<()> {
-        private_files::replace(&directory.join(SITES_FILE), serde_json::to_vec(self)?)
+    /// Changes the record, and returns its new content.
+    pub(crate) fn edit(
+        directory: &Path,
+        change: impl FnOnce(&mut StatedSites),
+    ) -> Result<StatedSites, LabError> {
+        let mut sites = StatedSites::load(directory)?.unwrap_or_default();
+        change(&mut sites);
+        json_file::save(&directory.join(SITES_FILE), &sites)?;
+        Ok(sites)
     }
 }

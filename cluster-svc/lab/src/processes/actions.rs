@@ -368,7 +368,9 @@ async fn start_stopped(lab: &Arc<LabState>) -> Result<(), Refusal> {
 /// died, and the cluster goes offline where it is. It takes as long as it needs while there is
 /// any progress. A frozen node cannot stop, and is killed first.
 pub(crate) async fn stop_all(lab: &LabState) {
-    lab.state().is_stopping = true;
+    for member in lab.state().members.values_mut() {
+        member.is_down_on_purpose = true;
+    }
     let is_frozen = |member: &LabNode| matches!(member.process, ServiceProcess::Frozen(_));
     for name in lab.names() {
         if lab.state().members.get(&name).is_some_and(is_frozen) {

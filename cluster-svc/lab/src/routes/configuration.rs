@@ -19,7 +19,8 @@ use wolfden_engine::state::ClusterState;
 use wolfden_node::cloud_settings::LAB_ENDPOINT;
 use wolfden_server::http;
 use wolfden_server::http::error::ApiResult;
-use wolfden_server::rest::handlers::configuration::respond_without_change;
+use wolfden_server::rest::QueryParams;
+use wolfden_server::rest::handlers::configuration::{ApplyQuery, respond_without_change};
 use wolfden_view::ConfigurationView;
 use wolfden_view::request::CloudWitness;
 use wolfden_view::simulation::decode_state;
@@ -71,6 +72,7 @@ pub(crate) async fn export(
 /// `PUT /configuration`
 pub(crate) async fn apply(
     State(lab): State<Arc<LabState>>,
+    QueryParams(ApplyQuery { dry_run: is_dry_run, exact }): QueryParams<ApplyQuery>,
     mut parts: Parts,
     body: Bytes,
 ) -> ApiResult<Response> {
@@ -87,13 +89,6 @@ pub(crate) async fn apply(
     });
     // The node reports what is wrong with a malformed document.
     let Some(mut document) = parsed.await else { return Ok(send(parts, body).await) };
-
-    let has_flag = |name: &str| {
-        let mut pairs = parts.uri.query().unwrap_or_default().split('&');
-        pairs.any(|pair| pair.split_once('=') == Some((name, "true")))
-    };
-    let is_dry_run = has_flag("dry_run");
-    let exact = has_flag("exact");
 
     let state = current_state(&lab, is_dry_run).await?;
     wolfden_import::use_stand_ins(&mut document);
@@ -136,7 +131,8 @@ pub(crate) async fn apply(
         return Ok(response);
     }
     let mut view = read_view(response).await?;
-    if view.accepted && !differences.is_empty() {
+    let has_withdrawn_parts = !document.withdrawn_from_cluster().is_empty();
+    if view.accepted && (!differences.is_empty() || has_withdrawn_parts) {
         surroundings::set_client(&lab, &document, exact)?;
         surroundings::set_sites(&lab, &document, exact).await?;
     }

@@ -93,6 +93,7 @@ public abstract class ClusterCmdlet : PSCmdlet
     {
         var outer = Connection.Cancellation;
         Connection.Cancellation = PipelineStopToken;
+        Connection.ProjectFolder = SessionState.Path.CurrentFileSystemLocation.ProviderPath;
         try
         {
             if (work() is { } result and not JsonNode)
@@ -669,6 +670,10 @@ public abstract class ClusterCmdlet : PSCmdlet
 
     protected static string LabFolder(string name) =>
         StateFolder("clusters", name.ToLowerInvariant());
+
+    /// The folder of a removed cluster may still hold its disks.
+    protected static bool HasLab(string name) =>
+        File.Exists(Path.Combine(LabFolder(name), "nodes.json"));
 
     /// Starts a lab in the background, and returns when its nodes are up.
     protected static Cluster StartLab(string name, IEnumerable<string> options)

@@ -54,7 +54,7 @@ partial class NewClusterCommand
         if (addresses is [{ Type: not "IP Address" }, ..])
             throw Invalid("The first address of a cluster must be an IPv4 address.");
 
-        if (Directory.Exists(LabFolder(Name)))
+        if (HasLab(Name))
             throw new ClusterCmdletException(
                 ERROR_ALREADY_EXISTS,
                 $"The cluster '{Name}' already exists in {LabFolder(Name)}. Start it with Start-Cluster {Name}. You can then delete it with Remove-Cluster."
@@ -63,7 +63,7 @@ partial class NewClusterCommand
             !Force
             && ClusterProgram.Run(["lab", "list"]).AsArray().Count > 0
             && !ShouldContinue(
-                $"Another lab is running. From now on, commands that do not specify a cluster will go to '{Name}'. Continue?",
+                $"Another lab is running. From now on, commands that have no cluster of their own will go to '{Name}'. Continue?",
                 "New-Cluster"
             )
         )
@@ -229,14 +229,21 @@ partial class RemoveClusterCommand
         if (
             !Force
             && !ShouldContinue(
-                $"Are you sure that you want to stop '{name}' and delete {Api.Lab["Directory"]}?",
+                $"Are you sure that you want to stop '{name}' and delete its configuration?",
                 "Remove-Cluster"
             )
         )
             return null;
 
         // Given the name, `down` refuses to delete a lab that merely has a role of that name.
-        ClusterProgram.Run(["--cluster=" + (ClusterName ?? Api.Url), "down", "--delete"]);
+        var result = ClusterProgram.Run([
+            "--cluster=" + (ClusterName ?? Api.Url),
+            "down",
+            "--delete",
+            "--keep-disks",
+        ]);
+        foreach (var disk in result["KeptDisks"].AsArray())
+            WriteWarning($"The disk {disk} holds files, so it was kept.");
         Interlocked.Increment(ref Connection.Changes);
         Connection.ForgetDiscoveries();
         UpdateSystemDrive();
@@ -255,7 +262,7 @@ partial class StartClusterCommand
             (string)lab["Url"] == running.Url && Matches(Name, (string)lab["Name"]);
         if (
             Name != null
-            && Directory.Exists(LabFolder(Name))
+            && HasLab(Name)
             && running?.Lab != null
             && !ClusterProgram.Run(["lab", "list"]).AsArray().Any(HasName)
         )
@@ -263,7 +270,7 @@ partial class StartClusterCommand
 
         if (running == null && Name != null)
         {
-            if (!Directory.Exists(LabFolder(Name)))
+            if (!HasLab(Name))
                 return Connect(Name);
             if (Wait != null)
                 WriteWarning(

@@ -71,10 +71,11 @@ public static class ClusterProgram
     /// unless the program reported a specific code.
     internal static JsonNode Run(
         IEnumerable<string> arguments,
-        int failureCode = ERROR_INVALID_STATE
+        int failureCode = ERROR_INVALID_STATE,
+        string folder = null
     )
     {
-        var (exitCode, output, errors) = Output(arguments);
+        var (exitCode, output, errors) = Output(arguments, folder);
         if (exitCode == 0)
             return JsonNode.Parse(output.Length == 0 ? "null" : output);
         if (Connection.ParseRefusal(errors.Split('\n')[^1]) is { } refusal)
@@ -91,13 +92,15 @@ public static class ClusterProgram
     }
 
     internal static (int ExitCode, string Output, string Errors) Output(
-        IEnumerable<string> arguments
+        IEnumerable<string> arguments,
+        string folder = null
     )
     {
         var start = new ProcessStartInfo(FileName, arguments.Prepend("--json"))
         {
             RedirectStandardOutput = true,
             RedirectStandardError = true,
+            WorkingDirectory = Directory.Exists(folder) ? folder : null,
         };
         // A new lab gives each node its own COMPUTERNAME, but would keep ClusterHost's other spellings.
         foreach (var spelling in (string[])["ComputerName", "Computername", "computername"])
@@ -183,6 +186,11 @@ public sealed class Connection
     [ThreadStatic]
     internal static CancellationToken Cancellation;
 
+    /// PowerShell's location at this thread's latest cmdlet, which decides the default lab. The
+    /// process's own working folder does not follow Set-Location.
+    [ThreadStatic]
+    internal static string ProjectFolder;
+
     public string Url { get; }
 
     public Connection(string url, string token)
@@ -214,7 +222,13 @@ public sealed class Connection
 
     static (Connection Connection, string Node) Discover(string name, int maxAgeMs)
     {
-        var key = string.Join('\n', name, Variable("CLUSTER_ENDPOINT"), Variable("CLUSTER_TOKEN"));
+        var key = string.Join(
+            '\n',
+            name,
+            ProjectFolder,
+            Variable("CLUSTER_ENDPOINT"),
+            Variable("CLUSTER_TOKEN")
+        );
         if (
             Discovered.TryGetValue(key, out var known)
             && Environment.TickCount64 - known.Time < maxAgeMs
@@ -226,7 +240,8 @@ public sealed class Connection
         {
             found = ClusterProgram.Run(
                 string.IsNullOrEmpty(name) ? ["token"] : ["token", "--cluster=" + name],
-                RPC_S_SERVER_UNAVAILABLE
+                RPC_S_SERVER_UNAVAILABLE,
+                ProjectFolder
             );
         }
         catch (ClusterCmdletException error) when (error.ErrorCode == ERROR_INVALID_PARAMETER)

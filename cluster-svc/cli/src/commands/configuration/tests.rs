@@ -59,6 +59,7 @@ fn exported_configuration_applies_to_another_cluster() {
         Written to ./first.toml.
     "#]]
     .assert_eq(&output.replace(&folder_name, "."));
+    std::fs::write(&changes, "").expect("emptied");
     run_lines(&target, &[&["apply", &first], &["export", &second], &["export", &changes]]);
     let read = |path: &str| std::fs::read_to_string(path).expect("written by the command");
     assert_eq!(read(&changes), read(&first));
@@ -129,7 +130,7 @@ fn import_creates_the_roles_of_a_windows_export() {
         LeftOut   values of Cluster                             LastBootTime: their meaning is unknown
         Guessed   the current owners                            Wolfden chooses a node for Available Storage, Cluster Group, price-service, RTLFS, SQL Server (STORES), till-gateway; add Get-ClusterGroup
         Secret    the cluster                                   Security Descriptor: not kept
-        Secret    resource 'Cluster Name'                       ResourceData: not kept
+        Secret    resource 'Cluster Name'                       CreatingDC, ObjectGUID, ResourceData: not kept
         Secret    resource 'RTLFS'                              ResourceData: not kept
         Secret    resource 'SQL Network Name (RTLSQL)'          ResourceData: not kept
         LeftOut   7 resource types                              no resource uses them
@@ -224,6 +225,7 @@ fn import_writes_history_without_a_cluster() {
     let options = Import {
         files: vec![log],
         rename: false,
+        keep_private_text: false,
         windows: None,
         output: None,
         dry_run: false,
@@ -283,6 +285,7 @@ fn imported_document_loads_as_cluster_state() {
     let options = Import {
         files: vec![retail_export_path()],
         rename: true,
+        keep_private_text: false,
         windows: None,
         output: Some(output.clone()),
         dry_run: false,

@@ -167,7 +167,8 @@ fn unpack_sdk(parent: &Path) -> Result<PathBuf> {
     let sdk_dir = parent.join(sdk::VERSION);
     let files = sdk::files();
     if sdk_dir.is_dir() {
-        return write_files(&sdk_dir, &files).map(|()| sdk_dir);
+        write_files(&sdk_dir, &files)?;
+        return protect(&sdk_dir, &files).map(|()| sdk_dir);
     }
 
     fs::create_dir_all(parent).with_path(parent)?;
@@ -179,11 +180,24 @@ fn unpack_sdk(parent: &Path) -> Result<PathBuf> {
         let unpacked = fs::File::open(&path).with_path(&path)?;
         unpacked.set_modified(UNIX_EPOCH + SDK_MODIFICATION_TIME).with_path(&path)?;
     }
+    protect(&staging, &files)?;
     match fs::rename(&staging, &sdk_dir) {
         // Another process may have unpacked the SDK first.
         Err(error) if !sdk_dir.is_dir() => Err(error).with_path(&sdk_dir),
         Ok(()) | Err(_) => Ok(sdk_dir),
     }
+}
+
+/// All projects share an SDK, and it is restored whenever one is created, so an edit would be lost.
+fn protect(sdk_dir: &Path, files: &[File]) -> Result<()> {
+    for path in files.iter().map(|file| sdk_dir.join(&file.path)) {
+        let mut permissions = fs::metadata(&path).with_path(&path)?.permissions();
+        if !permissions.readonly() {
+            permissions.set_readonly(true);
+            fs::set_permissions(&path, permissions).with_path(&path)?;
+        }
+    }
+    Ok(())
 }
 
 /// Skips files that already have the right text, so that cargo rebuilds nothing.
@@ -195,6 +209,10 @@ fn write_files(folder: &Path, files: &[File]) -> Result<()> {
         }
         if let Some(parent) = path.parent() {
             fs::create_dir_all(parent).with_path(&path)?;
+        }
+        // A file of the SDK is read-only.
+        if path.is_file() {
+            fs::remove_file(&path).with_path(&path)?;
         }
         fs::write(&path, &file.text).with_path(&path)?;
     }
@@ -225,6 +243,8 @@ mod tests {
         };
         let output = create("Mail Box").expect("an empty folder");
         assert!(output.contains("mail-box && make test"), "{output}");
+        let header = folder.path().join("mail-box").join(HEADER);
+        assert!(header.metadata().expect("it exists").permissions().readonly());
         for file in ["mail_box.c", "Makefile", "tests/failover.scenario", HEADER] {
             assert!(folder.path().join("mail-box").join(file).is_file(), "{file}");
         }
@@ -252,6 +272,7 @@ mod tests {
         std::os::unix::fs::symlink("/no/such/sdk", &link).expect("made");
         link_to_sdk(project.path(), sdks.path()).expect("a dangling link is replaced");
         let original = fs::read(&header).expect("linked");
+        fs::remove_file(&header).expect("removed");
         fs::write(&header, "edited").expect("written");
         link_to_sdk(project.path(), sdks.path()).expect("linked again");
         assert_eq!(fs::read(&header).expect("linked"), original);

@@ -61,11 +61,11 @@ pub(in crate::rest) struct ExportQuery {
 /// Query parameters for applying a document.
 #[derive(Clone, Copy, Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(in crate::rest) struct ApplyQuery {
+pub struct ApplyQuery {
     #[serde(default)]
-    dry_run: bool,
+    pub dry_run: bool,
     #[serde(default)]
-    exact: bool,
+    pub exact: bool,
 }
 
 pub(in crate::rest) async fn show(
