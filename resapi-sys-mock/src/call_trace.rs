@@ -11,9 +11,10 @@ use wolfden_api::secrets::{Content, Secrecy, secrecy};
 
 use crate::call_guard;
 
-/// Functions that are not traced: the first is polled in loops, and the second may be given a
+/// Functions that are not traced: the first is polled in loops, and the others may be given a
 /// secret.
-const UNTRACED: [&str; 2] = ["ClusWorkerCheckTerminate", "ResUtilDupString"];
+const UNTRACED: [&str; 3] =
+    ["ClusWorkerCheckTerminate", "ResUtilDupString", "ResUtilExpandEnvironmentStrings"];
 
 /// What is known of a call in progress.
 #[derive(Default)]

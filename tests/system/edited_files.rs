@@ -95,12 +95,42 @@ fn examples_can_be_applied_edited_and_moved() {
 
 #[requires(namespaces, ip)]
 #[test]
+fn generated_file_that_replaces_another_gives_its_own_cluster_and_loses_no_file() {
+    let projects = tempfile::tempdir().expect("a folder can be created");
+    for seed in 1..=3 {
+        for version in 0..2 {
+            let folder = projects.path().join(format!("{seed}.{version}"));
+            generator::write_project(seed, version, &folder);
+        }
+    }
+    let script = r#"
+        comparable() { configuration p | grep -vE '^(DefaultOwner|Port) = '; }
+        for seed in 1 2 3; do
+            rm -rf p && cp -r "$PROJECTS/$seed.0" p
+            start p
+            for disk in lab/shared/disks/*; do echo data >"$disk/mine" || true; done
+            find lab -name mine | sort >files
+            cp -r "$PROJECTS/$seed.1"/* p
+            test $seed = 1 || sed -i 's/App"/Server"/' p/cluster.toml
+            start p
+            comparable >edited
+            find lab -name mine | sort | diff files -
+            cluster down --delete --dir lab
+            start p
+            comparable | diff edited -
+            cluster down --delete --dir lab
+        done"#;
+    run(&[USE_AGAIN, &format!("PROJECTS='{}'", projects.path().display()), script]);
+}
+
+#[requires(namespaces, ip)]
+#[test]
 fn generated_files_can_be_applied_edited_and_moved() {
     let projects = tempfile::tempdir().expect("a folder can be created");
     let mut script = String::new();
     for seed in 1..=3 {
         let folder = projects.path().join(format!("project{seed}"));
-        generator::write_project(seed, &folder);
+        generator::write_project(seed, 0, &folder);
         script += &format!("cp -r '{}' . && use_again project{seed}\n", folder.display());
     }
     run(&[USE_AGAIN, &script]);

@@ -39,9 +39,15 @@ fn commands_prefer_the_projects_lab_and_use_no_other() {
             fails cluster $command
             grep 'not running.*up --dir' failure
         done
+        mv cluster.toml away
+        fails cluster status
+        mv away cluster.toml
         mv ../shop ../moved
         cd ../moved
         fails cluster status
+        up cluster.toml
+        test ! -e "$folder"
+        cluster down --cluster SHOP
         cluster --cluster WORK down"#,
     ]);
 }
@@ -113,6 +119,28 @@ fn change_that_is_acknowledged_while_a_lab_starts_is_kept() {
         eventually grep dashboard started
         shows '^Shop ' cluster group list
         cluster down"#]);
+}
+
+#[requires(namespaces, ip)]
+#[test]
+fn resource_can_change_the_cluster_while_the_lab_waits_for_it() {
+    run(&[
+        HELPERS,
+        r#"
+        printf '#!/bin/sh\ntest "$1" != Online || "%s" group create Mine --cluster %s\n' \
+            "$(command -v cluster)" http://127.0.0.1:7820 >script
+        chmod +x script
+        cat >cluster.toml <<'END'
+cluster.timing = "lab"
+nodes = [{ name = "a" }]
+[[groups]]
+name = "Role"
+resources = [{ name = "Script", type = "Generic Script", parameters.ScriptFilepath = "./script" }]
+END
+        cluster up cluster.toml --port 7820 --detach --wait 20
+        shows '^Mine ' cluster group list
+        cluster down"#,
+    ]);
 }
 
 #[requires(namespaces, ip, curl)]

@@ -5,8 +5,9 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::Result;
+use wolfden_api::names::same;
 use wolfden_lab::{LabRecord, SourceFile};
-use wolfden_project::cluster_file::PROJECT_FILE;
+use wolfden_project::cluster_file::{ClusterFile, PROJECT_FILE};
 
 use crate::error::usage_error;
 
@@ -86,6 +87,21 @@ pub(crate) fn refuse_project_without_lab() -> Result<()> {
 pub(crate) fn labs_of_project() -> Vec<LabOfFile> {
     let Ok(folder) = std::env::current_dir() else { return Vec::new() };
     labs_whose_file(|source| source.is_in(&folder))
+}
+
+/// Where `cluster up FILE` runs the lab with this name. A lab of the file that was made with `--dir`
+/// comes before a new one, which would have empty disks.
+pub(crate) fn folder_for_file(file: &ClusterFile, name: &str) -> Option<PathBuf> {
+    let default = crate::commands::lab_lifecycle::folder_for_name(name);
+    let mut labs = labs_whose_file(|source| source.is(file));
+    labs.retain(|lab| match &lab.running {
+        Some(running) => same(&running.name, name),
+        None => {
+            !default.as_deref().is_some_and(wolfden_lab::has_cluster)
+                && wolfden_lab::starting_name(&lab.folder).is_some_and(|own| same(&own, name))
+        }
+    });
+    labs.into_iter().next().map(|lab| lab.folder).or(default)
 }
 
 /// The running labs come first, starting with the newest.

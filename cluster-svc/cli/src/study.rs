@@ -185,7 +185,7 @@ fn check_input(file: Option<&Path>, options: &StudyRuns) -> Result<()> {
     match file {
         Some(file) => check_outputs(file, &options.outputs),
         None if options.examined.nodes.is_empty() && !options.shard.is_whole() => Err(usage_error(
-            "a running cluster changes between shards; save it with `cluster export cluster.toml` \
+            "a running cluster changes between shards; save it with `cluster export copy.toml` \
              and study that file",
         )),
         None => Ok(()),

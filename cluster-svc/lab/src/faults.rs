@@ -141,7 +141,13 @@ async fn inject_at(lab: &Arc<LabState>, kind: ServiceFault, node: &str) -> Resul
 
 /// Restores all links, cables and storage paths, and thaws or starts all nodes.
 pub(crate) async fn heal(lab: Arc<LabState>) -> Result<(), Refusal> {
-    links::plug_all_cables(&lab)?;
+    restore_and_thaw(&lab).await?;
+    actions::start_members(&lab).await
+}
+
+/// Like [`heal`], but starts no node.
+pub(crate) async fn restore_and_thaw(lab: &Arc<LabState>) -> Result<(), Refusal> {
+    links::plug_all_cables(lab)?;
     let frozen: Vec<String> = {
         let mut state = lab.state();
         state.faults.partition(&[]);
@@ -159,16 +165,16 @@ pub(crate) async fn heal(lab: Arc<LabState>) -> Result<(), Refusal> {
     lab.emit_links_restored(
         "the lab was reset: all links and storage paths are restored and all nodes are running",
     );
-    paths::push_links(&lab).await;
-    storage::restore_all_storage(&lab)?;
-    sites::restore_site_power(&lab);
-    paths::write_storage_links(&lab)?;
+    paths::push_links(lab).await;
+    storage::restore_all_storage(lab)?;
+    sites::restore_site_power(lab);
+    paths::write_storage_links(lab)?;
     lab.record_cuts();
 
     for name in frozen {
-        actions::thaw_node(&lab, &name).await?;
+        actions::thaw_node(lab, &name).await?;
     }
-    actions::start_members(&lab).await
+    Ok(())
 }
 
 /// A failed request as a refusal, or as an unknown outcome whenever the response is missing.

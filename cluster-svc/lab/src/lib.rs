@@ -91,6 +91,7 @@ use self::folder::lab_dir::LabDir;
 pub use self::folder::lab_dir::{delete_stopped, has_cluster, is_running};
 pub use self::folder::node_list::node_folders;
 pub use self::folder::source_file::{Overrides, SourceFile};
+pub use self::folder::starting_document::starting_name;
 use self::folder::{copy_detection, starting_document};
 pub use self::installation::find_built_library;
 use self::nodes::arbitration_observer::RecordReader;

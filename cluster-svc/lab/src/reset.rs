@@ -94,6 +94,7 @@ async fn create_again(lab: &Arc<LabState>) -> Result<(), Refusal> {
 
     update::remove_hold(&lab.directory).map_err(|error| incomplete(&error.to_string()))?;
     // This lets the programs save their data.
+    faults::restore_and_thaw(lab).await?;
     actions::stop_all(lab).await;
     let is_stopping = lab.state().is_stopping;
     lab.shutdown.send_replace(is_stopping);

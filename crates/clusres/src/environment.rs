@@ -31,9 +31,7 @@ const SERVICE_VARIABLE: &str = "CLUSTER_ENDPOINT";
 /// [`crate::process::process_guard`]).
 pub const GUARD_VARIABLE: &str = "WOLFDEN_GUARD";
 pub use resapi::ffi::PROGRAM_PATH_VARIABLE;
-
-/// Environment variable: set if this node is part of a lab. Its value identifies the lab's process.
-pub const LAB_VARIABLE: &str = "WOLFDEN_LAB";
+pub use wolfden_api::rpc::LAB_VARIABLE;
 
 /// A resource's environment.
 #[derive(Clone, Debug, PartialEq, Eq)]

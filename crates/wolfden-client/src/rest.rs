@@ -24,8 +24,6 @@ pub use self::error::{Error, NoResponse, ResponseProblem};
 pub use self::server_sent_events::{Event, EventStream};
 use crate::tls;
 
-/// See [`Client::inside_lab`].
-pub const LAB_HEADER: &str = "x-wolfden-lab";
 /// Default timeout of a request, in addition to its `wait` time.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(75);
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
@@ -314,7 +312,7 @@ impl<T> Call<T> {
         let mut request =
             self.client.http.request(self.method.clone(), url).bearer_auth(&self.client.token);
         if let Some(run_id) = &self.client.lab_run {
-            request = request.header(LAB_HEADER, run_id);
+            request = request.header(wolfden_api::rpc::LAB_HEADER, run_id);
         }
         Ok(match &self.body {
             Some((content_type, body)) => {

@@ -307,7 +307,9 @@ fn list_nodes(endpoint: &str) -> std::io::Result<Vec<NodeAddress>> {
 pub(crate) fn fetch(endpoint: &str, path: &str, timeout: Duration) -> std::io::Result<Vec<u8>> {
     let (mut stream, token) = token::connect(endpoint, timeout)?;
     let token = format!("Bearer {token}");
-    let head = http::get(&mut stream, endpoint, path, "1.0", &[("authorization", &token)])?;
+    let lab = std::env::var(rpc::LAB_VARIABLE).unwrap_or_default();
+    let headers = [("authorization", token.as_str()), (rpc::LAB_HEADER, &lab)];
+    let head = http::get(&mut stream, endpoint, path, "1.0", &headers)?;
     let body = head.body(&mut stream)?;
     match head.status {
         HTTP_OK => Ok(body),

@@ -218,7 +218,7 @@ pub fn read_as(
     windows_version::record(&mut merged, windows, logs.iter().map(|(_, text)| *text));
     merged.resolve_references();
     sanitize_names::sanitize_all(&mut merged.hive, &mut merged.findings);
-    let (history, warnings) = cluster_log_events::read(&logs, &mut merged).reconcile();
+    let (mut history, mut warnings) = cluster_log_events::read(&logs, &mut merged).reconcile();
     core_objects::identify(&mut merged);
 
     let mut document = hive_to_document(&merged.hive, true, &mut merged.findings);
@@ -227,6 +227,9 @@ pub fn read_as(
 
     let MergedInput { known_states: state, mut findings, expressions, .. } = merged;
     secrets::remove_secrets(&mut document, privacy, &mut findings);
+    let lines = history.iter_mut().map(|event| &mut event.text);
+    let lines = lines.chain(warnings.iter_mut().map(|warning| &mut warning.text));
+    secrets::remove_secret_lines(lines, privacy);
     let real = Imported { document, history, warnings, state, findings };
 
     // The steps below see only what is left after renaming, so their findings cannot quote a real

@@ -4,7 +4,7 @@
 
 use wolfden_api::built_in_types::{self, Class};
 use wolfden_api::names::same;
-use wolfden_api::secrets::Secrecy;
+use wolfden_api::secrets::{Content, Secrecy, secrecy};
 use wolfden_config::{Document, Findings, Setting, SettingsAt, Treatment};
 
 use crate::Privacy;
@@ -75,5 +75,17 @@ pub(super) fn remove_secrets(document: &mut Document, privacy: Privacy, findings
         resource.parameters.retain(|name, _| target.is_none_or(|target| !same(name, target)));
         let reason = "it needs values that were not kept; to keep them, use --keep-private-text";
         findings.add(Treatment::Simulated, format!("resource '{}'", resource.name), reason);
+    }
+}
+
+/// Replaces the log lines that quote a secret.
+pub(super) fn remove_secret_lines<'a>(
+    lines: impl Iterator<Item = &'a mut String>,
+    privacy: Privacy,
+) {
+    for line in lines.filter(|_| privacy != Privacy::KeepText) {
+        if secrecy("", Content::Text(line)) == Secrecy::Secret {
+            "(This line was not kept, because it may hold a secret.)".clone_into(line);
+        }
     }
 }

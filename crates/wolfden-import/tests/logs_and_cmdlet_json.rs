@@ -319,3 +319,13 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn log_line_that_quotes_a_password_is_not_kept() {
+    let last = LOG.lines().rfind(|line| line.contains(" INFO ")).expect("a line");
+    let (head, _) = last.split_once(" INFO ").expect("a level");
+    let log = format!("{LOG}{head} ERR   [RES] cannot connect with Server=db;Password=hunter2\n");
+    let imported = read(&[Source { name: "farm1_cluster.log", bytes: log.as_bytes() }], false);
+    let warnings = format!("{:?}", imported.expect("a log").warnings);
+    assert!(warnings.contains("was not kept") && !warnings.contains("hunter2"), "{warnings}");
+}

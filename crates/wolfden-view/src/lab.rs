@@ -226,6 +226,7 @@ pub struct EndRequest {
     /// Also delete the nodes' folders, the disks and all other files of the lab.
     pub delete: bool,
     /// With `Delete`, keep the disks that hold files. A new lab in the same folder finds them.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub keep_disks: bool,
 }
 

@@ -63,7 +63,7 @@ impl Generator {
     /// Writes the cluster file and its scripts into `folder`, and starts the simulation.
     pub(super) fn new(seed: u64, timing: Timing, folder: &Path) -> Generator {
         let mut rng = Rng::new(seed);
-        let design = write_cluster_file(&mut rng, timing, folder);
+        let design = write_cluster_file(&mut rng, timing, 0, folder);
 
         let loader = wolfden_testing::scenario::cluster_loader(&folder.join("sequence.scenario"));
         let setup = parse_file_with(&format!("setup {CLUSTER_FILE}\nbegin"), Some(&loader));
@@ -333,10 +333,11 @@ fn offer_entry_point_fault(
     choices.add(6, format!("resource fault {role}App {} --node {node}", pick(rng, &faults)));
 }
 
-/// Writes the cluster file of this seed and its scripts into `folder`.
-pub(crate) fn write_project(seed: u64, folder: &Path) {
+/// Writes the cluster file of this seed and its scripts into `folder`. The versions of a file differ
+/// only in their roles.
+pub(crate) fn write_project(seed: u64, version: u32, folder: &Path) {
     fs::create_dir_all(folder).expect("the folder can be created");
-    write_cluster_file(&mut Rng::new(seed), Timing::Lab, folder);
+    write_cluster_file(&mut Rng::new(seed), Timing::Lab, version, folder);
 }
 
 /// A file with which `cluster apply` makes the same change as the command with these words.
@@ -358,7 +359,7 @@ pub(super) fn equivalent_file(words: &[&str]) -> Option<String> {
     })
 }
 
-fn write_cluster_file(rng: &mut Rng, timing: Timing, folder: &Path) -> Design {
+fn write_cluster_file(rng: &mut Rng, timing: Timing, version: u32, folder: &Path) -> Design {
     let count: usize = pick(rng, &[2, 2, 3, 3, 3, 4, 4, 5]);
     let nodes: Vec<String> = (1..=count).map(|number| format!("n{number}")).collect();
     let halves = nodes.split_at(count.div_ceil(2));
@@ -399,6 +400,9 @@ fn write_cluster_file(rng: &mut Rng, timing: Timing, folder: &Path) -> Design {
         networks.push(("Beat".to_owned(), nodes.clone()));
     }
 
+    for _ in 0..version {
+        pick(rng, &ROLES);
+    }
     let roles = ROLES[..pick(rng, &[2, 2, 3])].to_vec();
     for (index, role) in roles.iter().enumerate() {
         let owner = pick(rng, &nodes);

@@ -75,7 +75,9 @@ pub(crate) async fn apply_to_default(common: &Common, options: &Apply) -> Result
     let own = lab_choice::labs_whose_file(|source| source.is(&file));
     let mut labs: Vec<LabRecord> = own.iter().filter_map(|lab| lab.running.clone()).collect();
     labs.sort_by_key(|lab| !has_name(lab));
-    labs.extend(wolfden_lab::running_labs().into_iter().filter(has_name));
+    if own.is_empty() {
+        labs.extend(wolfden_lab::running_labs().into_iter().filter(has_name));
+    }
 
     let endpoint = labs.into_iter().next().map(|lab| lab.url);
     if endpoint.is_none() && !own.is_empty() {

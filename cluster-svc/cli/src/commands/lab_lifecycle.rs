@@ -58,11 +58,7 @@ pub(crate) fn up(
             eprintln!("{warning}");
         }
     }
-    let labs = lab_choice::labs_whose_file(|source| source.is(&file));
-    let mut running =
-        labs.into_iter().filter_map(|lab| lab.running).filter(|lab| same(&lab.name, &name));
-    let dir = dir.or_else(|| running.next().map(|lab| lab.dir.into())).or(folder_for_name(&name));
-    let Some(dir) = dir else {
+    let Some(dir) = dir.or_else(|| lab_choice::folder_for_file(&file, &name)) else {
         // The file's own mistake, such as an invalid name, is the more likely reason.
         LabFile::new(file, Overrides::default())?;
         bail!(NO_HOME);

@@ -32,8 +32,13 @@ impl LabFile {
             return Err(file.error(&problems));
         }
 
-        let source =
-            SourceFile { path: file.absolute_path(), content, overrides, is_applied: true };
+        let source = SourceFile {
+            path: file.absolute_path(),
+            content,
+            overrides,
+            is_applied: true,
+            is_foreign: file.is_foreign,
+        };
         Ok(LabFile { document, file, source })
     }
 

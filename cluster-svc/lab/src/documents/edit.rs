@@ -25,6 +25,8 @@ pub struct Edit<'a> {
     file: &'a LabFile,
     directory: PathBuf,
     previous: Document,
+    /// False for a file that the lab adopts.
+    may_undo: bool,
     /// The cluster before the edit.
     before: Document,
 }
@@ -66,7 +68,9 @@ impl LabFile {
         document.lab.files.retain(|name, text| {
             previous.lab.files.get(name) != Some(text) || !shared.join(name).exists()
         });
-        Ok(Edit { document, remark, file: self, directory: directory.to_owned(), previous, before })
+        let directory = directory.to_owned();
+        let may_undo = is_own || exact;
+        Ok(Edit { document, remark, file: self, directory, previous, may_undo, before })
     }
 }
 
@@ -84,7 +88,7 @@ impl Edit<'_> {
 
     /// Deletes the scripts that only the previous version has, unless they were edited or are in use.
     fn remove_scripts(&self, after: &Document) -> Result<String, UpdateError> {
-        if self.document.withdrawn.is_empty() && self.previous.lab == self.file.document.lab {
+        if !self.may_undo {
             return Ok(String::new());
         }
         let mut texts = Vec::new();

@@ -38,6 +38,10 @@ pub(crate) fn save(directory: &Path, document: &Document) -> Result<(), LabError
 pub fn stated_secrets(directory: &Path) -> Result<BTreeSet<String>, LabError> {
     let mut secrets: BTreeSet<String> =
         json_file::load(&directory.join(SECRETS_FILE))?.unwrap_or_default();
+    // An export of a Windows cluster holds production secrets, and is no file that people share.
+    if SourceFile::load(directory)?.is_some_and(|source| source.is_foreign) {
+        return Ok(secrets);
+    }
     secrets.extend(starting_document::load(directory)?.secrets());
     secrets.extend(load(directory)?.iter().flat_map(Document::secrets));
     Ok(secrets)

@@ -24,6 +24,9 @@ pub struct SourceFile {
     pub overrides: Overrides,
     /// False after a reset, which has returned the cluster to an earlier version of the file.
     pub(crate) is_applied: bool,
+    /// It is an export of a Windows cluster.
+    #[serde(default)]
+    pub(crate) is_foreign: bool,
 }
 
 /// The options of `cluster up` that take precedence over a file.
@@ -81,14 +84,13 @@ impl SourceFile {
         self.path == file.absolute_path() || (!self.path.exists() && self.content == file.content())
     }
 
-    /// Whether the file is in this folder, which it may have been moved to.
+    /// Whether the file is or was in this folder, or has been moved to it.
     #[must_use]
     pub fn is_in(&self, folder: &Path) -> bool {
-        if self.path.exists() {
-            return self.path.parent() == Some(folder);
-        }
         let moved = folder.join(self.path.file_name().unwrap_or_default());
-        std::fs::read(moved).is_ok_and(|content| content == self.content.as_bytes())
+        self.path.parent() == Some(folder)
+            || (!self.path.exists()
+                && std::fs::read(moved).is_ok_and(|content| content == self.content.as_bytes()))
     }
 }
 

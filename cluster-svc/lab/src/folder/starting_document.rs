@@ -45,6 +45,12 @@ pub(crate) fn discard_nodes(directory: &Path) -> io::Result<()> {
     Ok(())
 }
 
+/// The name with which the lab in this folder was created.
+#[must_use]
+pub fn starting_name(directory: &Path) -> Option<String> {
+    load(directory).ok()?.cluster.name
+}
+
 /// Returns an empty document if the file was deleted.
 pub(crate) fn load(directory: &Path) -> Result<Document, LabError> {
     let path = directory.join(STARTING_FILE);

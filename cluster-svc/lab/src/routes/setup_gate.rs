@@ -8,11 +8,11 @@ use std::time::Duration;
 
 use axum::extract::{Request, State};
 use axum::http::StatusCode;
+use axum::http::header::AUTHORIZATION;
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
-use wolfden_api::Refusal;
 use wolfden_api::codes::win32;
-use wolfden_client::rest::LAB_HEADER;
+use wolfden_api::{Refusal, rpc};
 use wolfden_server::http::error::ApiError;
 
 use crate::documents::apply::SETTLE_SECONDS;
@@ -28,9 +28,12 @@ pub(super) async fn hold_changes(
     next: Next,
 ) -> Response {
     let path = request.uri().path();
-    let is_own = request.headers().get(LAB_HEADER).is_some_and(|id| *id == *lab.run_id);
+    let is_own = request.headers().get(rpc::LAB_HEADER).is_some_and(|id| *id == *lab.run_id);
     let is_setting_up = *lab.is_setting_up.borrow();
-    if !is_setting_up || is_own || request.method().is_safe() || NEVER_HELD.contains(&path) {
+    // libclusapi asks for the nodes' addresses, and then sends its changes there.
+    let asks_for_nodes = path == rpc::PATH && request.headers().contains_key(AUTHORIZATION);
+    let is_read = request.method().is_safe() && !asks_for_nodes;
+    if !is_setting_up || is_own || is_read || NEVER_HELD.contains(&path) {
         return next.run(request).await;
     }
 

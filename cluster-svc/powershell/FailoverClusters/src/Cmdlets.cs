@@ -281,7 +281,7 @@ partial class StartClusterCommand
             return cluster;
         }
 
-        ClusterProgram.Run(["start", .. LabOption(running)]);
+        ClusterProgram.Run(["start", .. LabOption(running)], folder: Connection.ProjectFolder);
         if (Wait != 0)
         {
             List<ClusterNode> nodes = [];
@@ -809,14 +809,11 @@ partial class StartClusterNodeCommand
                         $"{name} was evicted. Run Add-ClusterNode {name} to add it again."
                     );
 
-                ClusterProgram.Run([
-                    "node",
-                    "start",
-                    .. LabOption(cluster),
-                    .. options.Where(it => it.IsGiven).Select(it => it.Name),
-                    "--",
-                    name,
-                ]);
+                var given = options.Where(it => it.IsGiven).Select(it => it.Name);
+                ClusterProgram.Run(
+                    ["node", "start", .. LabOption(cluster), .. given, "--", name],
+                    folder: Connection.ProjectFolder
+                );
                 started.Add((cluster?.Url, name));
                 return null;
             });
