@@ -44,6 +44,11 @@ pub struct VirtualMonitor {
     driver: Arc<VirtualDriver>,
 }
 
+/// The default of [`Options::real_time_limit`]. A database's first start fits into it.
+pub const DEFAULT_REAL_TIME_LIMIT: Duration = Duration::from_secs(90);
+/// What messages call that limit.
+pub const REAL_TIME_LIMIT_NAME: &str = "the real-time limit";
+
 /// How a virtual monitor runs.
 #[derive(Clone, Debug)]
 pub struct Options {

@@ -52,6 +52,7 @@ mod subnets;
 mod time_zone;
 mod unshared_disks;
 mod user_files;
+mod verdicts;
 mod waiting_for_faults;
 mod windows;
 mod witness_parity;

@@ -21,6 +21,9 @@ pub(super) const EXIT_USAGE: u8 = 2;
 /// Exit code reserved for a change that may have taken effect; `timeout(1)` uses the same.
 const EXIT_UNKNOWN: u8 = 124;
 
+/// Exit code reserved for a test that could not be judged.
+const EXIT_UNJUDGED: u8 = wolfden_sim::scenario::Verdict::Unjudged.exit_code();
+
 /// The failures that have an exit code of their own, apart from those of a request.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum CliError {
@@ -33,6 +36,9 @@ pub(super) enum CliError {
     /// An invalid argument.
     #[error("{0}")]
     Usage(String),
+    /// A test could not make a check that it called for.
+    #[error("{0}")]
+    Unjudged(String),
     /// Standard output was closed, as by `head`. The command still exits successfully.
     #[error("the output pipe was closed")]
     OutputClosed,
@@ -129,6 +135,7 @@ pub(super) fn exit_code(error: &anyhow::Error) -> u8 {
         Some(CliError::StateNotReached { code, .. }) => win32_exit_code(*code),
         Some(CliError::AccessDenied(_)) => win32_exit_code(win32::ERROR_ACCESS_DENIED),
         Some(CliError::Usage(_)) => EXIT_USAGE,
+        Some(CliError::Unjudged(_)) => EXIT_UNJUDGED,
         Some(CliError::OutputClosed) | None => EXIT_OTHER,
     }
 }
@@ -148,7 +155,10 @@ fn request_exit_code(error: &rest::Error) -> u8 {
 /// The Win32 code if it fits into the 8 bits of an exit code and is not reserved; otherwise 1.
 /// cluster.exe exits with the code itself.
 fn win32_exit_code(code: u32) -> u8 {
-    u8::try_from(code).ok().filter(|code| ![0, EXIT_UNKNOWN].contains(code)).unwrap_or(EXIT_OTHER)
+    u8::try_from(code)
+        .ok()
+        .filter(|code| ![0, EXIT_UNKNOWN, EXIT_UNJUDGED].contains(code))
+        .unwrap_or(EXIT_OTHER)
 }
 
 #[cfg(test)]

@@ -12,13 +12,13 @@ mod real_processes;
 use std::fs::{self, File};
 use std::io::{Read, Write};
 use std::path::{Path, PathBuf};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use anyhow::Result;
 use wolfden_analysis::report::{RunnerKind, ScenarioRun, html, junit, scenarios};
 use wolfden_server::rest::page_text;
 use wolfden_sim::scenario::{self, Failure, Loaders, MAX_SCENARIO_BYTES, Report, Verdict, golden};
-use wolfden_testing::command_line::{LibraryOptions, setup_warnings};
+use wolfden_testing::command_line::{LibraryOptions, setup_warnings, tests_a_program};
 use wolfden_testing::scenario::cluster_loader;
 
 use self::real_processes::{RealOptions, run_real, unsupported_steps};
@@ -27,10 +27,6 @@ use super::output::write_text;
 use crate::arbitration::library;
 use crate::error::{PathContext, error_text, refuse_overwriting_with_report, usage_error};
 
-/// Exit code: an expectation of a scenario was not met.
-const EXIT_FAILED: u8 = 1;
-/// Exit code: a file cannot be read, parsed or run, or a signal interrupted the run.
-const EXIT_UNREADABLE: u8 = 2;
 /// The stand-in resource library, which implements the resources of a real scenario.
 const STAND_IN_LIBRARY: &str = "stand_in";
 
@@ -62,13 +58,15 @@ fn run_files(options: &Run, is_json: bool, out: &mut dyn Write) -> Result<u8> {
         if is_interrupted {
             break;
         }
-        let (mut result, kept_dir) = if options.real {
+        let started = Instant::now();
+        let (mut result, kept_dir) = if needs_lab(file, options) {
             let run = run_file_real(file, options)?;
             is_interrupted = run.is_interrupted;
             (run.result, run.kept_dir)
         } else {
             (run_file(file, options)?, None)
         };
+        result.duration = started.elapsed();
         result.report.notes.splice(0..0, setup_warnings(file, &result.text));
 
         let text = if is_json { scenarios::json(&result) } else { scenarios::text(&result) };
@@ -96,7 +94,15 @@ fn run_files(options: &Run, is_json: bool, out: &mut dyn Write) -> Result<u8> {
     if let Some(file) = &options.html {
         write_file(file, &html::scenarios_page(&results, report_assets().as_ref()))?;
     }
-    Ok(if is_interrupted { EXIT_UNREADABLE } else { worst_exit_code(&verdicts) })
+    Ok(if is_interrupted { Verdict::Unreadable.exit_code() } else { worst_exit_code(&verdicts) })
+}
+
+/// A test of a program must run the program, unless an option asks for virtual time.
+fn needs_lab(file: &Path, options: &Run) -> bool {
+    let is_virtual =
+        options.simulate || options.update || options.libraries.storm_seeds() != [None];
+    options.real
+        || (!is_virtual && read_scenario(file).is_ok_and(|text| tests_a_program(file, &text)))
 }
 
 /// The dashboard's timeline script and style sheet, if they are embedded in this executable.
@@ -123,6 +129,7 @@ fn run_file_real(file: &Path, options: &Run) -> Result<RealFileRun> {
             report,
             updated: false,
             runner: RunnerKind::Real,
+            duration: Duration::ZERO,
         },
         kept_dir: None,
         is_interrupted: false,
@@ -206,6 +213,7 @@ fn run_file(file: &Path, options: &Run) -> Result<ScenarioRun> {
                 report,
                 updated: false,
                 runner: RunnerKind::Simulated,
+                duration: Duration::ZERO,
             });
         }
     };
@@ -221,8 +229,9 @@ fn run_file(file: &Path, options: &Run) -> Result<ScenarioRun> {
             // The result is that of the first storm that fails, or else of the last one.
             let mut report = hosted.run(text, seeds[0], records_history);
             for seed in &seeds[1..] {
-                if report.verdict == Verdict::Passed {
-                    report = hosted.run(text, *seed, records_history);
+                if report.verdict < Verdict::Failed {
+                    let next = hosted.run(text, *seed, records_history);
+                    report = if next.verdict < report.verdict { report } else { next };
                 }
             }
             report
@@ -234,17 +243,24 @@ fn run_file(file: &Path, options: &Run) -> Result<ScenarioRun> {
         let (script_text, _) = golden::split(&text);
         let report = run(script_text);
         let rewritten = golden::with_log(&text, &report.log);
-        if report.verdict == Verdict::Passed && rewritten.len() <= MAX_SCENARIO_BYTES {
+        if report.verdict < Verdict::Failed && rewritten.len() <= MAX_SCENARIO_BYTES {
             let updated = rewritten != text;
             if updated {
                 replace_file(file, &rewritten)?;
             }
-            return Ok(ScenarioRun { file: name, text: rewritten, report, updated, runner });
+            return Ok(ScenarioRun {
+                file: name,
+                text: rewritten,
+                report,
+                updated,
+                runner,
+                duration: Duration::ZERO,
+            });
         }
     }
 
     let report = run(&text);
-    Ok(ScenarioRun { file: name, text, report, updated: false, runner })
+    Ok(ScenarioRun { file: name, text, report, updated: false, runner, duration: Duration::ZERO })
 }
 
 /// Parses the files without running them, prints their errors, and returns the exit code.
@@ -286,12 +302,7 @@ fn check(files: &[PathBuf], is_json: bool, out: &mut dyn Write) -> Result<u8> {
 }
 
 fn worst_exit_code(verdicts: &[Verdict]) -> u8 {
-    let code = |verdict: &Verdict| match verdict {
-        Verdict::Passed => 0,
-        Verdict::Failed => EXIT_FAILED,
-        Verdict::Unreadable => EXIT_UNREADABLE,
-    };
-    verdicts.iter().map(code).max().unwrap_or(0)
+    verdicts.iter().max().map_or(0, |verdict| verdict.exit_code())
 }
 
 /// Reads a scenario file: UTF-8 text of at most `MAX_SCENARIO_BYTES`.

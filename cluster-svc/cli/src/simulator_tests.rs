@@ -39,6 +39,7 @@ fn arguments_are_parsed() {
                 update,
                 log,
                 real,
+                simulate: false,
                 keep,
                 slack: None,
                 libraries: Default::default(),
@@ -83,7 +84,10 @@ fn arguments_are_parsed() {
             &["scenario", "run", "a", "--real", "--keep"],
             run_with_flags(&["a"], None, None, false, true, true),
         ),
-        (&["scenario", "run", "a", "--keep"], Err(clap::error::ErrorKind::MissingRequiredArgument)),
+        (
+            &["scenario", "run", "a", "--keep", "--simulate"],
+            Err(clap::error::ErrorKind::ArgumentConflict),
+        ),
         (
             &["scenario", "run", "a", "--real", "--update"],
             Err(clap::error::ErrorKind::ArgumentConflict),

@@ -201,7 +201,8 @@ fn merge(options: &Merge, is_json: bool, out: &mut dyn Write) -> Result<u8> {
             if by_run.values().next().is_some_and(|first| first.study != row.study) {
                 return Err(usage_error(format!(
                     "{} contains rows from another study; shards must have the same file, \
-                     parameters, --runs and --seed, and the same version of Wolfden",
+                     parameters, --runs and --seed, and the same versions of Wolfden and of the \
+                     witness's library",
                     file.display()
                 )));
             }

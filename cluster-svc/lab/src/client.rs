@@ -4,7 +4,9 @@
 //! The requests come from the user's `command`, or from the client of the demo's `ledger`.
 
 pub(crate) mod command;
+pub(crate) mod cuts;
 pub(crate) mod ledger;
+pub(crate) mod lookup;
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -13,6 +15,7 @@ use std::time::Duration;
 use tokio::sync::watch;
 use tokio::time::Instant;
 use wolfden_api::Time;
+use wolfden_project::client::Client;
 use wolfden_view::lab_client::{ClientKind, ClientOutage, ClientRequest, ClientView};
 use wolfden_view::rfc3339;
 
@@ -84,6 +87,17 @@ struct RequestLog {
     /// Why a command has failed, if its latest run did.
     error: Option<String>,
     data_not_on_disk: Option<String>,
+    is_misconfigured: bool,
+    writer_while_offline: Option<Client>,
+}
+
+/// What a lab's client has found so far.
+pub struct ClientFindings {
+    pub view: ClientView,
+    /// The latest request has failed in a way that no fault explains, and that will not go away.
+    pub is_misconfigured: bool,
+    /// The client, if a write was acknowledged while its resource was offline.
+    pub writer_while_offline: Option<Client>,
 }
 
 impl RequestLog {
@@ -162,6 +176,13 @@ impl LabClient {
         log.outages.clear();
         // The server may not be listening yet.
         log.last_acknowledgement = None;
+    }
+
+    pub(crate) fn findings(&self) -> ClientFindings {
+        let view = self.view(u64::MAX);
+        let log = self.log();
+        let writer_while_offline = log.writer_while_offline.clone();
+        ClientFindings { view, is_misconfigured: log.is_misconfigured, writer_while_offline }
     }
 
     pub(crate) fn view(&self, after: u64) -> ClientView {

@@ -75,8 +75,12 @@ use wolfden_server::startup::init_tracing;
 use wolfden_sim::fault::Fault;
 use wolfden_view::wait::{Baseline, Goal, Progress, Wait, timeout_error};
 
+pub use self::client::ClientFindings;
 use self::client::ClientSlot;
-pub use self::client::command::{PropertiesError, check_disk_use, client_disks, client_properties};
+pub use self::client::cuts::cut_between_programs;
+pub use self::client::lookup::{
+    PropertiesError, check_disk_use, client_disks, client_properties, offline_ms,
+};
 pub use self::description::check_nodes_and_subnets;
 pub use self::description::lab_file::LabFile;
 pub use self::detach::{DetachedLab, start_detached};
@@ -86,7 +90,7 @@ pub use self::documents::edit::Edit;
 pub use self::documents::update::UpdateError;
 use self::documents::{creation, surroundings, update};
 pub use self::error::{LabError, NameError, NodeFailure};
-pub use self::folder::applied_file::{remember_secrets, stated_secrets};
+pub use self::folder::applied_file::{accepted_findings, remember_secrets, stated_secrets};
 use self::folder::lab_dir::LabDir;
 pub use self::folder::lab_dir::{delete_stopped, has_cluster, is_running};
 pub use self::folder::node_list::node_folders;
@@ -238,7 +242,7 @@ async fn print_banner(lab: &RunningLab) -> Result<(), LabError> {
         creation::wait_for_groups(&lab.state).await;
     }
     // The clients start before the link is printed: whoever sees the link may kill a node at once.
-    tokio::spawn(client::command::run(Arc::downgrade(&lab.state), lab.client.clone()));
+    lab.start_client();
     let failure = match &update {
         Ok(_) => wait_for_start(&lab.state).await.err().map(|failure| failure.message),
         Err(error) => Some(error.to_string()),
@@ -510,6 +514,22 @@ impl RunningLab {
         tokio::spawn(history::collect_in_background(Arc::clone(state)));
         tokio::spawn(history::record_stalls(Arc::clone(state)));
         Ok(true)
+    }
+
+    /// Runs the client of the lab's file, if it has one, until the lab stops.
+    pub fn start_client(&self) {
+        tokio::spawn(client::command::run(Arc::downgrade(&self.state), self.client.clone()));
+    }
+
+    /// Waits until the client has made a new request, and has tried to read all its writes back.
+    pub async fn check_client(&self) {
+        client::command::check(&self.client).await;
+    }
+
+    /// `None` in a lab without a client.
+    #[must_use]
+    pub fn client_findings(&self) -> Option<ClientFindings> {
+        self.client.get().map(|client| client.findings())
     }
 
     /// Injects a fault, or undoes one.

@@ -19,22 +19,18 @@ mod survey;
 mod trial;
 
 use std::collections::BTreeSet;
-use std::time::Duration;
 
 use anyhow::{Result, bail};
 use wolfden_instrumentation::rules::{Rule, Severity};
-use wolfden_os::lab_clock::Instant;
 
 use self::bench::{Bench, Failure, Outcome};
 use self::survey::Application;
-use self::trial::{Moment, Trial};
+use self::trial::{Damage, Moment, Trial};
 use super::findings::acceptance;
 use super::fixture::CaseFixture;
 use super::{Case, CaseResult, Skipped};
 
-/// No new trial of a case starts after this time.
-const TIME_BUDGET: Duration = Duration::from_secs(60);
-/// How often a failure that depends on timing is given the chance to happen again.
+/// How often a trial is repeated if its failure depends on timing, or its damage has missed.
 const REPETITIONS: usize = 2;
 
 pub(super) const ALL: &[Case] = &[
@@ -127,26 +123,36 @@ fn run(fixture: &mut CaseFixture, moment: Option<Moment>) -> CaseResult {
 /// Returns how many trials could be judged.
 fn run_trials(bench: &mut Bench<'_>, trials: &[Trial<'_>]) -> Result<usize> {
     let evidence = bench.fixture.evidence.clone();
-    let deadline = Instant::now() + TIME_BUDGET;
     let mut completed = 0;
     let mut guessed_wrongly = BTreeSet::new();
     let mut varied = BTreeSet::new();
 
-    for (index, &trial) in trials.iter().enumerate() {
-        if evidence.has_lasting_error()
-            || bench.fixture.is_out_of_time(deadline, trials.len() - index)
-        {
+    for &trial in trials {
+        if evidence.has_lasting_error() {
             break;
         }
+        // The bystander has no Windows process id.
+        let is_stale = trial.incident.is_some_and(|incident| incident.damage == Damage::Stale);
+        if is_stale && bench.fixture.hosting.wine.is_some() {
+            evidence.note_not_checked("stale PID files, which Wine cannot test");
+            evidence.lock().is_limited_by_platform = true;
+            continue;
+        }
 
+        let mut outcome = bench.run(trial)?;
+        for _ in 0..REPETITIONS {
+            if matches!(outcome, Outcome::Missed) {
+                outcome = bench.run(trial)?;
+            }
+        }
         let property = trial.setting.map(|setting| setting.name.as_str());
-        match bench.run(trial)? {
+        match outcome {
             Outcome::Passed => {
                 completed += 1;
                 varied.extend(property);
             }
             Outcome::Missed => evidence.note_gap(format!(
-                "not tried: {}",
+                "what happens {}, because that damage could not be done",
                 Trial { incident: trial.incident, ..Trial::default() }
             )),
             Outcome::WrongGuess => {
@@ -192,7 +198,7 @@ fn report_failure(bench: &mut Bench<'_>, mut trial: Trial<'_>, mut failure: Fail
 
     let mut evidence = bench.fixture.evidence.lock();
     if !is_certain {
-        evidence.gaps.insert(format!("seen only once: {}", failure.finding.text));
+        evidence.unrepeated.insert(failure.finding.text);
         return Ok(());
     }
     if failure.rests_on_guess {

@@ -124,7 +124,6 @@ impl RealMonitors {
             accepted: Vec::new(),
             seed: 0,
             site: None,
-            has_time_budget: false,
             wrong_guesses: Default::default(),
             next_id: 1,
             question: None,

@@ -9,6 +9,7 @@ use std::process::Child;
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
+use resapi_sys_mock::property_list::{Description, Format};
 use rustix::process::{Pid, Signal, kill_process_group};
 use wolfden_api::names::{fold, same};
 use wolfden_api::registry::{Value, ValueType};
@@ -48,8 +49,8 @@ pub(super) struct Property {
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Source {
-    /// `NAME=VALUE` or `NAME:TYPE=VALUE`, with placeholders.
-    Argument { kind: ValueType, text: String },
+    /// `NAME=VALUE` or `NAME:TYPE=VALUE`, with placeholders. Without a type, it is text.
+    Argument { kind: Option<ValueType>, text: String },
     /// A value with references. The role's `main_disk` is the one that each resource depends on.
     File { value: Setting, main_disk: Option<String> },
 }
@@ -71,15 +72,16 @@ impl Property {
                 };
                 let kind = clusreg::parse_value_type(&type_name)
                     .map_err(|error| invalid(&error.to_string()))?;
-                (name, kind)
+                (name, Some(kind))
             }
-            None => (name, ValueType::SZ),
+            None => (name, None),
         };
         if name.is_empty() {
             return Err(invalid("the name is missing"));
         }
 
-        with_numbers(1, kind, text).map_err(|error| invalid(&error_text(&error)))?;
+        with_numbers(1, kind.unwrap_or(ValueType::SZ), text)
+            .map_err(|error| invalid(&error_text(&error)))?;
         let source = Source::Argument { kind, text: text.to_owned() };
         Ok(Property { name: name.to_owned(), source, alternatives: Vec::new() })
     }
@@ -90,9 +92,41 @@ impl Property {
         Property { name: name.to_owned(), source, alternatives: Vec::new() }
     }
 
+    pub(super) fn lacks_type(&self) -> bool {
+        matches!(self.source, Source::Argument { kind: None, .. })
+    }
+
+    /// Gives an argument without a type the one that the library declares.
+    ///
+    /// # Errors
+    /// The value is invalid for that type.
+    pub(super) fn take_declared_type(&mut self, declared: &[Description]) -> Result<()> {
+        let format =
+            declared.iter().find(|item| same(&item.name, &self.name)).map(|item| item.format);
+        let declared_kind = match format {
+            Some(Format::Dword | Format::Long | Format::Word) => ValueType::DWORD,
+            Some(Format::ULargeInteger | Format::LargeInteger | Format::FileTime) => {
+                ValueType::QWORD
+            }
+            Some(Format::ExpandSz) => ValueType::EXPAND_SZ,
+            Some(Format::MultiSz) => ValueType::MULTI_SZ,
+            Some(Format::Binary | Format::SecurityDescriptor) => ValueType::BINARY,
+            Some(Format::Sz | Format::ExpandedSz) => ValueType::SZ,
+            Some(Format::Unknown | Format::ValueList | Format::PropertyList) | None => {
+                return Ok(());
+            }
+        };
+        if let Source::Argument { kind: kind @ None, text } = &mut self.source {
+            with_numbers(1, declared_kind, text)
+                .with_context(|| format!("--property {}={text}", self.name))?;
+            *kind = Some(declared_kind);
+        }
+        self.alternatives.iter_mut().try_for_each(|other| other.take_declared_type(declared))
+    }
+
     pub(super) fn is_text(&self) -> bool {
         let kind = match &self.source {
-            Source::Argument { kind, .. } => Some(*kind),
+            Source::Argument { kind, .. } => Some(kind.unwrap_or(ValueType::SZ)),
             Source::File { value, .. } => {
                 let mut value = value.clone();
                 value.fill_references(&self.name, |_| Some(0.to_string()));
@@ -132,9 +166,8 @@ impl Property {
     /// When the value is invalid for its type, or no port is free.
     pub(super) fn value(&self, id: u128, folders: &Folders, ports: &mut Ports) -> Result<Value> {
         let value = match &self.source {
-            Source::Argument { kind, text } => {
-                with_folders(id, text, folders).and_then(|text| with_numbers(id, *kind, &text))
-            }
+            Source::Argument { kind, text } => with_folders(id, text, folders)
+                .and_then(|text| with_numbers(id, kind.unwrap_or(ValueType::SZ), &text)),
             Source::File { value, main_disk } => {
                 with_references(id, &self.name, value, main_disk.as_deref(), folders, ports)
             }
@@ -355,16 +388,18 @@ pub(super) fn hint_at_relative_path(arguments: &[String]) -> Option<String> {
     ))
 }
 
-/// Returns a hint for a failed test if a `--property` looks like a number but was stored as text.
-pub(super) fn hint_at_untyped_number(arguments: &[String]) -> Option<String> {
-    let mut pairs = arguments.iter().filter_map(|argument| argument.split_once('='));
-    let (name, text) = pairs.find(|(name, text)| {
-        !name.contains(':') && (text.parse::<u32>().is_ok() || *text == PORT_PLACEHOLDER)
-    })?;
-    Some(format!(
-        "{name} was given as text. If the type reads a number, write --property \
-         '{name}:DWORD={text}'.\n"
-    ))
+/// Returns a hint for a failed test if a `--property` looks like a number but was stored as text,
+/// because the library does not declare it.
+pub(super) fn hint_at_untyped_number(properties: &[Property]) -> Option<String> {
+    properties.iter().find_map(|Property { name, source, .. }| {
+        let Source::Argument { kind: None, text } = source else { return None };
+        (text.parse::<u32>().is_ok() || text == PORT_PLACEHOLDER).then(|| {
+            format!(
+                "{name} was given as text. If the type reads a number, write --property \
+                 '{name}:DWORD={text}'.\n"
+            )
+        })
+    })
 }
 
 #[cfg(test)]
@@ -381,12 +416,28 @@ mod tests {
 
     #[test]
     fn number_without_a_type_gets_a_hint() {
-        let arguments = ["Path=/x", "Slots:DWORD=4", "Lease=45"].map(str::to_owned);
+        let arguments = ["Path=/x", "Slots:DWORD=4", "Lease=45"]
+            .map(|text| Property::parse(text).expect("valid"));
         assert!(
             hint_at_untyped_number(&arguments)
                 .is_some_and(|hint| hint.contains("'Lease:DWORD=45'"))
         );
         assert_eq!(hint_at_untyped_number(&arguments[..2]), None);
+    }
+
+    #[test]
+    fn argument_without_a_type_gets_the_declared_one() -> Result<()> {
+        let (_root, folders) = folders();
+        let declared = [Description::new("Port", Format::Dword)];
+        let kind = |argument: &str| {
+            let mut property = Property::parse(argument)?;
+            property.take_declared_type(&declared)?;
+            anyhow::Ok(property.value(1, &folders, &mut Ports::new())?.kind)
+        };
+        assert_eq!(kind("port={port}")?, ValueType::DWORD);
+        assert_eq!([kind("Port:SZ=7")?, kind("Other=7")?], [ValueType::SZ; 2]);
+        assert!(kind("Port=many").is_err());
+        Ok(())
     }
 
     #[test]

@@ -35,9 +35,12 @@ pub(super) struct Evidence {
     pub(super) injection: Option<Injection>,
     /// Describes the damage in progress, as a prefix for findings: "when the application hangs".
     pub(super) circumstance: Option<String>,
-    /// Why the case is incomplete: it has skipped trials, or could not judge one. A skipped case
-    /// has a gap if it applies to the type, but cannot be run here.
+    /// The trials that could not be made, although they apply to the type and can be run here.
     pub(super) gaps: BTreeSet<String>,
+    /// A trial applies to the type, but can never be run on this platform.
+    pub(super) is_limited_by_platform: bool,
+    /// The problems that did not happen again.
+    pub(super) unrepeated: BTreeSet<String>,
     /// What cannot be checked with the given options, however often the case runs.
     pub(super) not_checked: BTreeSet<String>,
     /// Log lines of a monitor itself at warning level or above.

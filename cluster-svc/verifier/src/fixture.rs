@@ -2,7 +2,6 @@
 //! reported.
 
 use std::collections::BTreeSet;
-use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow};
 use wolfden_api::call::{EntryPoint, Status, Timing, TypeSpec};
@@ -24,10 +23,6 @@ use super::monitor_harness::{Harness, test_timing};
 use super::monitor_process::Hosting;
 use super::registry::Registry;
 
-/// The time after which [`CaseFixture::inject`] skips its remaining points. This bounds the test of
-/// a type that is slow to start.
-const INJECTION_BUDGET: Duration = Duration::from_secs(45);
-
 pub(super) struct CaseFixture {
     pub(super) folders: Folders,
     pub(super) registry: Registry,
@@ -44,8 +39,6 @@ pub(super) struct CaseFixture {
     pub(super) seed: u64,
     /// Faults are injected only at this call.
     pub(super) site: Option<SiteId>,
-    /// Cases skip their remaining trials when their time is up.
-    pub(super) has_time_budget: bool,
     /// The guessed settings with which the service did not work, in this or an earlier case. Finding
     /// that out takes seconds, so they are not tried again.
     pub(super) wrong_guesses: BTreeSet<String>,
@@ -114,7 +107,7 @@ impl CaseFixture {
         let is_second = id > 1 || harness.shares_prefix(&self.hosting);
         if is_second && let Status::OpenFailed { code: ERROR_OBJECT_ALREADY_EXISTS, .. } = status {
             if harness.shares_prefix(&self.hosting) {
-                self.evidence.note_gap("the nodes share a Wine prefix");
+                self.evidence.lock().is_limited_by_platform = true;
             }
             return Err(super::Skipped("the type allows one resource on each machine").into());
         }
@@ -170,17 +163,6 @@ impl CaseFixture {
         points.into_iter().map(|(_, point)| point).collect()
     }
 
-    /// Whether the case must skip its `remaining` trials. If so, the case is marked incomplete.
-    pub(super) fn is_out_of_time(&self, deadline: Instant, remaining: usize) -> bool {
-        let is_out = self.has_time_budget && Instant::now() >= deadline;
-        if is_out {
-            self.evidence.note_gap(format!(
-                "time ran out with {remaining} left to try; with --only, there is no time limit"
-            ));
-        }
-        is_out
-    }
-
     /// A number that depends only on the seed and on `key`.
     pub(super) fn random(&self, key: u64) -> u32 {
         wolfden_api::digest(
@@ -198,13 +180,7 @@ impl CaseFixture {
         what: &str,
         mut step: impl FnMut(&Point) -> Result<()>,
     ) -> Result<usize> {
-        let began = Instant::now();
-        let mut tried = 0;
         for point in points {
-            if self.is_out_of_time(began + INJECTION_BUDGET, points.len() - tried) {
-                break;
-            }
-
             let injection = Injection {
                 text: format!("{} {what}", point.function),
                 stack: point.stack.clone(),
@@ -212,11 +188,10 @@ impl CaseFixture {
             };
             self.evidence.lock().injection = Some(injection);
             step(point)?;
-            tried += 1;
         }
 
         self.evidence.lock().injection = None;
-        Ok(tried)
+        Ok(points.len())
     }
 }
 

@@ -61,7 +61,9 @@ impl Instrumentation {
                     // The case may have ended.
                     Message::Reply(reply) => drop(sender.send(reply)),
                     Message::Abandoned => evidence.lock().is_abandoned = true,
-                    Message::Inconclusive(text) => evidence.note_gap(text),
+                    Message::Inconclusive(text) => {
+                        evidence.note_not_checked(format!("one call, because {text}"))
+                    }
                     Message::Hello { .. } => {}
                 }
             }

@@ -42,6 +42,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
 use wolfden_instrumentation::rules::Rule;
+use wolfden_sim::scenario::Verdict;
 
 use self::fixture::CaseFixture;
 use self::report::Report;
@@ -53,13 +54,6 @@ pub use self::monitor_harness::Harness;
 pub use self::monitor_process::Hosting;
 pub use self::options::LibraryTest;
 pub use self::sanitizers::runtime as sanitizer_runtime;
-
-/// Exit code: the library follows the rules.
-const EXIT_CONFORMS: u8 = 0;
-/// Exit code: the library violates a rule.
-const EXIT_VIOLATES: u8 = 1;
-/// Exit code: the library cannot be tested, or with `--strict` not completely.
-const EXIT_UNTESTABLE: u8 = 2;
 
 /// Moves a terminal's cursor to the start of its line, and erases the line.
 const CLEAR_LINE: &str = "\r\x1b[K";
@@ -132,8 +126,8 @@ fn all_cases() -> impl Iterator<Item = (&'static Suite, &'static Case)> {
 }
 
 /// Runs the cases and returns the exit code. The report goes to `out` at the end. `progress`, which
-/// must be standard error, shows the current case if it is a terminal. With `is_json`, it gets a line
-/// for each case, which a lab passes on to the dashboard.
+/// must be standard error, shows the current case if it is a terminal. Otherwise, and with `is_json`,
+/// it gets a line for each case.
 ///
 /// # Errors
 /// When an argument is invalid or a file cannot be written.
@@ -161,7 +155,7 @@ pub fn run(
         Ok(runner) => runner,
         Err(error) => {
             out(&format!("{dll_name} cannot be tested: {}\n", error_text(&error)))?;
-            return Ok(EXIT_UNTESTABLE);
+            return Ok(Verdict::Unreadable.exit_code());
         }
     };
 
@@ -169,10 +163,10 @@ pub fn run(
     let mut cases = Vec::new();
     for (index, (suite, case)) in selected.iter().enumerate() {
         let status = format!("{} of {}: {}", index + 1, selected.len(), case.name);
-        if is_json {
-            progress(&format!("{status}\n"))?;
-        } else if has_status_line {
+        if has_status_line {
             progress(&format!("{CLEAR_LINE}{status}"))?;
+        } else {
+            progress(&format!("{status}\n"))?;
         }
         cases.push(runner.run(suite, case));
     }
@@ -181,9 +175,11 @@ pub fn run(
     }
     cases.extend(runner.cases_across_all());
 
+    let number_hint = author_inputs::hint_at_untyped_number(&runner.properties);
     let Conclusion {
         findings,
         not_checked,
+        unrepeated,
         file_warnings,
         question,
         is_testable,
@@ -195,6 +191,7 @@ pub fn run(
         cases,
         findings,
         not_checked,
+        unrepeated,
         file_warnings,
         question,
     };
@@ -203,7 +200,7 @@ pub fn run(
     } else {
         let path_hint = author_inputs::hint_at_relative_path(&options.properties);
         let hint = if report.has_failed() {
-            path_hint.or_else(|| author_inputs::hint_at_untyped_number(&options.properties))
+            path_hint.or(number_hint)
         } else if !is_testable {
             path_hint
         } else {
@@ -218,16 +215,19 @@ pub fn run(
         xml.with_context(|| path.display().to_string())?;
     }
 
-    if !is_testable {
-        Ok(EXIT_UNTESTABLE)
+    let verdict = if !is_testable {
+        Verdict::Unreadable
     } else if report.has_failed() {
-        Ok(EXIT_VIOLATES)
-    } else if options.strict && (report.is_incomplete() || has_left_out_cases) {
-        progress("The run is incomplete, which --strict does not accept.\n")?;
-        Ok(EXIT_UNTESTABLE)
+        Verdict::Failed
+    } else if report.is_incomplete() {
+        Verdict::Unjudged
+    } else if options.strict && has_left_out_cases {
+        progress("Some trials cannot be run here, which --strict does not accept.\n")?;
+        Verdict::Unjudged
     } else {
-        Ok(EXIT_CONFORMS)
-    }
+        Verdict::Passed
+    };
+    Ok(verdict.exit_code())
 }
 
 /// Resolves the library's path. If no such file exists, the argument is tried as the DLL name of a

@@ -38,7 +38,7 @@ pub struct LibraryTest {
     #[arg(long, value_name = "COMMAND")]
     pub service: Option<String>,
     /// Run only the test cases whose names contain this text. An exact name selects only that
-    /// case. The selected cases run all their trials, however long that takes
+    /// case
     #[arg(long, value_name = "TEXT")]
     pub only: Option<String>,
     /// The seed for choosing where to inject faults when there are too many calls to try them all
@@ -47,7 +47,7 @@ pub struct LibraryTest {
     /// Inject faults only at this call site, as shown in a finding
     #[arg(long, value_name = "NUMBER")]
     pub site: Option<u64>,
-    /// Exit with 2 if the run is incomplete, because a case was cut short or could not be run here
+    /// Exit with 125 if a case or a trial cannot be run on this computer, or with this library
     #[arg(long)]
     pub strict: bool,
     /// Write the results as JUnit XML to this file

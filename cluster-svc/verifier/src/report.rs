@@ -3,10 +3,10 @@
 //! A *finding* is an error or warning about a rule that the library under test has broken.
 
 use std::io;
+use std::time::Duration;
 
-use quick_xml::Writer;
-use quick_xml::events::{BytesDecl, BytesText, Event};
 use serde_json::json;
+use wolfden_analysis::report::junit::{self, Outcome};
 
 use super::findings::LocatedFinding;
 
@@ -15,7 +15,7 @@ use super::findings::LocatedFinding;
 pub(super) enum Verdict {
     /// With a description of what was observed.
     Passed(String),
-    /// No error was found, but trials were skipped or inconclusive, as described.
+    /// No error was found, but trials could not be made, as described.
     Incomplete(String),
     /// With a description of the failure.
     Failed(String),
@@ -29,6 +29,7 @@ pub(super) struct CaseReport {
     pub(super) name: String,
     pub(super) rule: String,
     pub(super) verdict: Verdict,
+    pub(super) duration: Duration,
 }
 
 /// The results of all cases.
@@ -40,6 +41,8 @@ pub(super) struct Report {
     pub(super) findings: Vec<LocatedFinding>,
     /// What could not be checked with the given options.
     pub(super) not_checked: Vec<String>,
+    /// The problems that did not happen again.
+    pub(super) unrepeated: Vec<String>,
     /// Likely mistakes in the project's file, one line each.
     pub(super) file_warnings: Vec<String>,
     /// What the user must supply before the type can be tested.
@@ -95,6 +98,9 @@ impl Report {
         if !text.ends_with("\n\n") {
             text.push('\n');
         }
+        text.extend(
+            self.unrepeated.iter().map(|what| format!("warning: seen only once in {what}\n")),
+        );
         text.extend(self.not_checked.iter().map(|what| format!("Not checked: {what}.\n")));
         text
     }
@@ -125,7 +131,7 @@ impl Report {
         let mut verdict = if is_clean { "no problems found".to_owned() } else { parts.join(", ") };
         let mut counts = format!("{passed} passed, {failed} failed, {skipped} not run");
         if incomplete > 0 {
-            verdict += " in an incomplete run";
+            verdict = if errors + failed == 0 { "could not judge".to_owned() } else { verdict };
             counts += &format!(", {incomplete} incomplete");
         }
         format!("{} of {}: {verdict} ({counts})", self.resource_type, self.file)
@@ -155,6 +161,7 @@ impl Report {
             "NotRun": skipped,
             "Incomplete": incomplete,
             "NotChecked": self.not_checked,
+            "Unrepeated": self.unrepeated,
             "FileWarnings": self.file_warnings,
             "Cases": cases,
             "Findings": self.findings.iter().map(LocatedFinding::to_json).collect::<Vec<_>>(),
@@ -165,84 +172,37 @@ impl Report {
 
     /// JUnit XML: one suite, one case each.
     pub(super) fn to_junit(&self) -> io::Result<String> {
-        let [_, failed, skipped, incomplete] = self.counts();
-        let counts = [
-            ("tests", self.cases.len().to_string()),
-            ("failures", failed.to_string()),
-            ("skipped", (skipped + incomplete).to_string()),
-        ];
-        let counts = || counts.iter().map(|(name, count)| (*name, count.as_str()));
-
-        let mut writer = Writer::new_with_indent(Vec::new(), ' ', 2);
-        writer.write_event(Event::Decl(BytesDecl::new("1.0", Some("UTF-8"), None)))?;
-        let suites =
-            writer.create_element("testsuites").with_attributes([("name", "cluster dll test")]);
-        suites.with_attributes(counts()).write_inner_content(|writer| {
-            let suite = writer
-                .create_element("testsuite")
-                .with_attributes([("name", self.resource_type.as_str())]);
-            suite.with_attributes(counts()).write_inner_content(|writer| {
-                self.cases.iter().try_for_each(|case| self.write_junit_case(writer, case))
-            })?;
-            Ok(())
-        })?;
-        String::from_utf8(writer.into_inner()).map(|text| text + "\n").map_err(io::Error::other)
+        let cases = self.cases.iter().map(|case| self.junit_case(case)).collect();
+        junit::document("cluster dll test", &self.resource_type, cases)
     }
 
-    /// Writes one `testcase` element. Its location is the first source line found in the case's
-    /// findings, or else the library's file.
-    fn write_junit_case(&self, writer: &mut Writer<Vec<u8>>, case: &CaseReport) -> io::Result<()> {
-        let findings: Vec<&LocatedFinding> =
-            self.findings.iter().filter(|finding| finding.case == case.name).collect();
+    /// Its location is the first source line in the case's findings, or else the library's file.
+    fn junit_case(&self, case: &CaseReport) -> junit::Case {
+        let findings = || self.findings.iter().filter(|finding| finding.case == case.name);
         let details: String =
-            findings.iter().map(|finding| format!("\n\n{}", finding.to_text())).collect();
+            findings().map(|finding| format!("\n\n{}", finding.to_text())).collect();
+        let source = findings().find_map(|finding| finding.source());
 
-        let source = findings
-            .iter()
-            .find_map(|finding| finding.source())
-            .map(|(file, line)| (file, line.to_string()));
-        let mut attributes = vec![("name", case.name.as_str()), ("classname", "dll")];
-        match &source {
-            Some((file, line)) => attributes.extend([("file", *file), ("line", line.as_str())]),
-            None => attributes.push(("file", self.file.as_str())),
+        let mut result = junit::Case {
+            name: case.name.clone(),
+            class: "dll",
+            file: source.map_or(self.file.as_str(), |(file, _)| file).to_owned(),
+            line: source.map(|(_, line)| line.to_string()),
+            duration: case.duration,
+            ..junit::Case::default()
+        };
+        (result.outcome, result.message) = match &case.verdict {
+            Verdict::Passed(_) => (Outcome::Passed, String::new()),
+            Verdict::Failed(_) => (Outcome::Failure, case.rule.clone()),
+            Verdict::Incomplete(text) => (Outcome::Error, text.clone()),
+            Verdict::NotRun(text) => (Outcome::Skipped, text.clone()),
+        };
+        match &case.verdict {
+            Verdict::Failed(text) => result.details = format!("{text}{details}"),
+            _ => details.trim().clone_into(&mut result.output),
         }
-
-        writer.create_element("testcase").with_attributes(attributes).write_inner_content(
-            |writer| {
-                match &case.verdict {
-                    Verdict::Passed(_) if details.is_empty() => {}
-                    Verdict::Passed(_) => {
-                        writer
-                            .create_element("system-out")
-                            .write_text_content(BytesText::new(&xml_safe(details.trim())))?;
-                    }
-                    Verdict::Failed(text) => {
-                        let failure = writer
-                            .create_element("failure")
-                            .with_attributes([("message", case.rule.as_str())]);
-                        failure.write_text_content(BytesText::new(&xml_safe(&format!(
-                            "{text}{details}"
-                        ))))?;
-                    }
-                    Verdict::NotRun(text) | Verdict::Incomplete(text) => {
-                        writer
-                            .create_element("skipped")
-                            .with_attributes([("message", text.as_str())])
-                            .write_empty()?;
-                    }
-                }
-                Ok(())
-            },
-        )?;
-        Ok(())
+        result
     }
-}
-
-/// Replaces the control characters that XML does not allow; a library's log can contain any.
-fn xml_safe(text: &str) -> String {
-    text.chars()
-        .map(|c| if c.is_control() && !matches!(c, '\n' | '\t') { ' ' } else { c })
-        .collect()
 }
 
 #[cfg(test)]
@@ -258,6 +218,7 @@ mod tests {
             name: name.into(),
             rule: "a rule <01.3>".into(),
             verdict,
+            duration: Duration::from_millis(1_500),
         };
         let cases = vec![
             case("one", Verdict::Passed("seen".into())),
@@ -270,6 +231,7 @@ mod tests {
             cases,
             findings: Vec::new(),
             not_checked: Vec::new(),
+            unrepeated: Vec::new(),
             file_warnings: Vec::new(),
             question: None,
         }
@@ -297,11 +259,14 @@ mod tests {
         let xml = report.to_junit().expect("in memory");
         assert!(
             xml.contains(
-                "<failure message=\"a rule &lt;01.3&gt;\">Online &amp;   more\n\nerror: a"
+                "<failure message=\"a rule &lt;01.3&gt;\">Online &amp; \u{fffd} more\n\nerror: a"
             ),
             "{xml}"
         );
-        assert!(xml.contains("tests=\"3\" failures=\"1\" skipped=\"1\""), "{xml}");
+        assert!(
+            xml.contains("tests=\"3\" failures=\"1\" errors=\"0\" skipped=\"1\" time=\"4.500\""),
+            "{xml}"
+        );
     }
 
     #[test]
@@ -310,9 +275,8 @@ mod tests {
         report.cases[1].verdict = Verdict::Incomplete("time ran out".into());
         assert_eq!(
             report.summary(),
-            "A of /x/a.so: no problems found in an incomplete run (1 passed, 0 failed, 1 not run, \
-             1 incomplete)"
+            "A of /x/a.so: could not judge (1 passed, 0 failed, 1 not run, 1 incomplete)"
         );
-        assert!(report.to_junit().expect("in memory").contains("<skipped message=\"time ran out"));
+        assert!(report.to_junit().expect("in memory").contains("<error message=\"time ran out"));
     }
 }

@@ -3,8 +3,10 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::Arc;
+use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
+use resapi_sys_mock::property_list::Description;
 use wolfden_api::EntryPointKind;
 use wolfden_config::AcceptedFinding;
 use wolfden_instrumentation::protocol::{Activity, Finding, SiteId, Stack};
@@ -15,9 +17,10 @@ use wolfden_node::wine::standalone_session::StandaloneSession;
 use wolfden_os::private_files;
 use wolfden_os::scratch_dir::ScratchDir;
 use wolfden_project::cluster_file::write_lab_files;
+use wolfden_project::gaps::{self, Unchecked};
 use wolfden_project::shared_computer;
 
-use super::author_inputs::HelperCommands;
+use super::author_inputs::{HelperCommands, Property};
 use super::case_client::{CaseClient, FIRST_RESOURCE};
 use super::clock::TestClock;
 use super::evidence::{Evidence, SharedEvidence};
@@ -30,7 +33,7 @@ use super::registry::Registry;
 use super::report::{CaseReport, Verdict};
 use super::subject::Subject;
 use super::test_cluster::TestCluster;
-use super::{Case, CaseResult, Skipped, Suite, lifecycle_cases, sanitizers};
+use super::{Case, CaseResult, Skipped, Suite, lifecycle_cases, property_cases, sanitizers};
 use crate::LibraryTest;
 use crate::error_text;
 
@@ -55,6 +58,8 @@ const ENTRY_POINTS: [EntryPointKind; 10] = [
 pub(super) struct Runner<'a> {
     options: &'a LibraryTest,
     subject: &'a Subject,
+    /// The subject's properties, with the types that the library declares.
+    pub(super) properties: Vec<Property>,
     hosting: Hosting,
     /// For a library that imports OpenCluster.
     cluster: Option<Arc<TestCluster>>,
@@ -63,6 +68,7 @@ pub(super) struct Runner<'a> {
     symbols: Symbols,
     findings: Vec<LocatedFinding>,
     not_checked: BTreeSet<String>,
+    unrepeated: BTreeSet<String>,
     /// The entries of the project's file that have accepted a finding.
     used_acceptances: Vec<AcceptedFinding>,
     /// The findings that depend on time and have been confirmed: rule and entry point.
@@ -98,6 +104,8 @@ pub(super) struct Conclusion {
     /// Errors come first.
     pub(super) findings: Vec<LocatedFinding>,
     pub(super) not_checked: Vec<String>,
+    /// The problems that did not happen again.
+    pub(super) unrepeated: Vec<String>,
     /// Likely mistakes in the project's file.
     pub(super) file_warnings: Vec<String>,
     /// What the user must supply before the type can be tested.
@@ -130,9 +138,11 @@ impl<'a> Runner<'a> {
             cluster = Some(Arc::new(started));
         }
 
-        Ok(Runner {
+        let mut runner = Runner {
             options,
             subject,
+            properties: subject.properties.clone(),
+            unrepeated: BTreeSet::new(),
             folder,
             clock,
             has_verifier: wine.is_some()
@@ -159,10 +169,27 @@ impl<'a> Runner<'a> {
             can_go_online: true,
             hangs: 0,
             question: None,
-        })
+        };
+        if runner.properties.iter().any(Property::lacks_type) {
+            // The cases report why a library cannot answer.
+            let declared = runner.declared_properties().unwrap_or_default();
+            runner.properties.iter_mut().try_for_each(|item| item.take_declared_type(&declared))?;
+        }
+        Ok(runner)
+    }
+
+    /// Asks a resource that has no values yet, because a library may report the type of a stored one.
+    fn declared_properties(&mut self) -> Result<Vec<Description>> {
+        let mut fixture = self.prepare(lifecycle_cases::FIRST, &SharedEvidence::default())?;
+        fixture.properties.clear();
+        let (mut harness, id) = fixture.open_quiet_resource()?;
+        let declared = property_cases::describe(&mut harness, id)?;
+        let _ = fixture.close(harness, id);
+        Ok(declared)
     }
 
     pub(super) fn run(&mut self, suite: &Suite, case: &Case) -> CaseReport {
+        let started = Instant::now();
         let obstacles = [
             (!self.can_open, "Open or Close does not work"),
             (
@@ -184,19 +211,26 @@ impl<'a> Runner<'a> {
             }
             None => self.judge(suite, case),
         };
-        CaseReport { name: case.name.into(), rule: case.rule.into(), verdict }
+        CaseReport {
+            name: case.name.into(),
+            rule: case.rule.into(),
+            verdict,
+            duration: started.elapsed(),
+        }
     }
 
     /// Runs a case, records its findings, and notes failures that rule out later cases.
     fn judge(&mut self, suite: &Suite, case: &Case) -> Verdict {
         let Outcome { result, mut evidence, question } = self.run_with_confirmation(case);
         self.not_checked.append(&mut evidence.not_checked);
+        self.unrepeated
+            .extend(evidence.unrepeated.iter().map(|text| format!("{}: {text}", case.name)));
         let (result, is_skipped) = match result {
             Err(reason) if reason.is::<Skipped>() => (Ok(reason.to_string()), true),
             result => (result, false),
         };
 
-        self.has_left_out_cases |= is_skipped && !evidence.gaps.is_empty();
+        self.has_left_out_cases |= evidence.is_limited_by_platform;
         if evidence.has_hung {
             self.hangs += 1;
         }
@@ -265,16 +299,25 @@ impl<'a> Runner<'a> {
             }
         }
 
+        let mut gaps = Vec::new();
+        for text in &evidence.gaps {
+            let advice = "Repeat the case with --only on an idle computer";
+            match gaps::judge(gaps::CUT_SHORT, text, advice, &self.subject.accepted_in(case.name)) {
+                Unchecked::Note(text) => drop(self.not_checked.insert(text)),
+                Unchecked::Gap(text) => gaps.push(text),
+            }
+        }
+
         match result {
             Err(_) if case_errors.is_empty() => {
-                Verdict::Incomplete("it has stopped at an accepted finding".into())
+                self.has_left_out_cases = true;
+                Verdict::NotRun("it has stopped at an accepted finding".into())
             }
             Ok(_) if !problems.is_empty() => Verdict::Failed(problems.join("\n")),
             Ok(reason) if is_skipped => Verdict::NotRun(reason),
-            Ok(summary) if !evidence.gaps.is_empty() => Verdict::Incomplete(format!(
-                "{summary}; {}",
-                Vec::from_iter(evidence.gaps).join("; ")
-            )),
+            Ok(summary) if !gaps.is_empty() => {
+                Verdict::Incomplete(format!("{summary}; {}", gaps.join(" ")))
+            }
             Ok(summary) => Verdict::Passed(summary),
             Err(_) => Verdict::Failed(problems.join("\n") + &log_tail),
         }
@@ -294,22 +337,22 @@ impl<'a> Runner<'a> {
         self.confirmed.extend(&suspected & &timing_errors(&second.evidence));
         let mut outcome = if has_first_hang { second } else { first };
         if has_first_hang && !outcome.evidence.has_hung {
-            outcome.evidence.gaps.insert("a call timed out once, but not when repeated".into());
+            outcome.evidence.unrepeated.insert("a call timed out".into());
         }
 
         let is_unconfirmed = |finding: &Finding| {
             timing_error(finding).is_some_and(|key| !self.confirmed.contains(&key))
         };
-        let Evidence { findings, gaps, .. } = &mut outcome.evidence;
+        let Evidence { findings, unrepeated, .. } = &mut outcome.evidence;
         for (finding, _) in findings.extract_if(.., |(finding, _)| is_unconfirmed(finding)) {
-            gaps.insert(format!("seen only in one of two runs: {}", finding.text));
+            unrepeated.insert(finding.text);
         }
         outcome
     }
 
     fn run_once(&mut self, case: &Case) -> Outcome {
         let evidence = SharedEvidence::default();
-        let (result, question) = match self.prepare(case, &evidence) {
+        let (result, question) = match self.prepare(case.name, &evidence) {
             Ok(mut fixture) => {
                 let result = run_and_check_data(case, &mut fixture);
                 self.check_file_names(&fixture);
@@ -332,7 +375,7 @@ impl<'a> Runner<'a> {
         }
     }
 
-    fn prepare(&mut self, case: &Case, evidence: &SharedEvidence) -> Result<CaseFixture> {
+    fn prepare(&mut self, case: &str, evidence: &SharedEvidence) -> Result<CaseFixture> {
         let mut prepared = self.prepare_folders_and_commands();
         // Cases share a Wine prefix, because a new one takes seconds. But an installer may refuse
         // to run twice.
@@ -351,15 +394,14 @@ impl<'a> Runner<'a> {
             folders,
             hosting: self.hosting.clone(),
             library: self.subject.library.clone(),
-            properties: self.subject.properties.clone(),
+            properties: self.properties.clone(),
             evidence: evidence.clone(),
             client: self.subject.client.clone(),
             case_client: CaseClient::new(self.subject.client.clone()),
             helper_commands,
-            accepted: self.subject.accepted_in(case.name),
+            accepted: self.subject.accepted_in(case),
             seed: self.options.seed,
             site: self.options.site,
-            has_time_budget: self.options.only.is_none(),
             wrong_guesses: self.wrong_guesses.clone(),
             next_id: FIRST_RESOURCE,
             question: None,
@@ -422,7 +464,7 @@ impl<'a> Runner<'a> {
             } else {
                 Verdict::Failed(problems.join("\n"))
             };
-            CaseReport { name: name.into(), rule: rule.into(), verdict }
+            CaseReport { name: name.into(), rule: rule.into(), verdict, duration: Duration::ZERO }
         };
 
         [
@@ -478,7 +520,10 @@ impl<'a> Runner<'a> {
         let mut file_warnings = self.subject.warnings.clone();
         if self.options.only.is_none() && !self.findings.iter().any(LocatedFinding::is_error) {
             let unused = self.subject.accepted.iter();
-            let unused = unused.filter(|entry| !self.used_acceptances.contains(entry));
+            let unused = unused.filter(|entry| {
+                !self.used_acceptances.contains(entry)
+                    && !gaps::RULES.contains(&entry.rule.as_str())
+            });
             file_warnings.extend(unused.map(|entry| {
                 format!(
                     "warning: accepted_findings: the entry for '{}' matches nothing",
@@ -491,6 +536,7 @@ impl<'a> Runner<'a> {
         Conclusion {
             findings: self.findings,
             not_checked,
+            unrepeated: Vec::from_iter(self.unrepeated),
             file_warnings,
             question: self.question,
             is_testable,

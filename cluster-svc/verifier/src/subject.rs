@@ -141,7 +141,8 @@ impl Subject {
 
 /// Returns a problem if the entry names a rule or a case that does not exist.
 fn check_names(entry: &AcceptedFinding) -> Option<Problem> {
-    let rules: Vec<&str> = Rule::ALL.iter().map(|rule| rule.description().id).collect();
+    let rules = Rule::ALL.iter().map(|rule| rule.description().id);
+    let rules: Vec<&str> = rules.chain(wolfden_project::gaps::RULES).collect();
     let cases: Vec<&str> = all_cases().map(|(_, case)| case.name).chain(CASES_ACROSS_ALL).collect();
     let reason = if !rules.contains(&entry.rule.as_str()) {
         format!("there is no rule '{}'; the rules are: {}", entry.rule, rules.join(", "))

@@ -9,6 +9,7 @@ mod events;
 mod headlines;
 mod incidents;
 mod lanes;
+mod meter;
 mod order;
 mod truth;
 
@@ -85,6 +86,7 @@ impl Checker {
     /// Starts the world's history, and becomes its observer.
     pub fn attach(world: &mut World) -> Checker {
         world.record_history();
+        world.measure_outages();
         let mut progress = Progress { checked_until: world.now().0, ..Progress::default() };
         progress.truth.observe(world);
 
@@ -93,6 +95,9 @@ impl Checker {
         world.set_observer(Box::new(move |world, point| {
             let mut progress = progress.borrow_mut();
             progress.truth.observe(world);
+            if point == ObservationPoint::EndOfInstant {
+                progress.check_meter(world);
+            }
             let is_due =
                 progress.truth.moments.len() >= progress.checked_moments + CHANGES_PER_REQUEST;
             if is_due && point == ObservationPoint::EndOfInstant {
@@ -118,10 +123,20 @@ struct Progress {
     truth: GroundTruth,
     checked_until: u64,
     checked_moments: usize,
+    metered_moments: usize,
     error: Option<String>,
 }
 
 impl Progress {
+    fn check_meter(&mut self, world: &World) {
+        let count = self.truth.moments.len();
+        if std::mem::replace(&mut self.metered_moments, count) != count
+            && let Some(moment) = self.truth.moments.last().filter(|_| self.error.is_none())
+        {
+            self.error = meter::check(world, moment).err();
+        }
+    }
+
     fn check(&mut self, world: &World) -> History {
         let history = world.history().expect("the checker has started it");
         if self.error.is_none()

@@ -34,6 +34,8 @@ pub struct ScenarioRun {
     pub updated: bool,
     /// Where it was run.
     pub runner: RunnerKind,
+    /// The real time that it took, which only JUnit shows.
+    pub duration: std::time::Duration,
 }
 
 /// Where a scenario can be run.
@@ -74,6 +76,7 @@ impl RunnerKind {
 pub fn verdict_name(verdict: Verdict) -> &'static str {
     match verdict {
         Verdict::Passed => "passed",
+        Verdict::Unjudged => "unjudged",
         Verdict::Failed => "failed",
         Verdict::Unreadable => "unreadable",
     }

@@ -32,7 +32,7 @@ use wolfden_sim::fault::{Fault, SiteFault};
 use wolfden_sim::scenario::log_entry::Entry;
 use wolfden_sim::scenario::script::{Action, Condition, Script, Step, StepKind};
 use wolfden_sim::scenario::{self, Names, Runner, SimRunner};
-use wolfden_sim::world::outages::Outages;
+use wolfden_sim::world::outages::{Outages, Phases};
 use wolfden_sim::world::settle::SETTLE_TIMEOUT;
 use wolfden_sim::{Replicas, World};
 
@@ -193,6 +193,12 @@ pub struct Row {
     /// The first line of the scenario that failed. The other figures cover the run as far as it
     /// went.
     pub failure: Option<String>,
+    /// The version of Wolfden. Results of 0.5.0 and earlier lack it.
+    #[serde(default)]
+    pub version: String,
+    /// The SHA-256 hash of the custom witness's library, if there is one.
+    #[serde(default)]
+    pub library_hash: Option<String>,
     /// The command that repeats this run alone. The caller of [`Study::run`] fills it in.
     pub replay: String,
 }
@@ -204,6 +210,10 @@ pub struct GroupResult {
     pub name: String,
     /// `None` if the group never recovers.
     pub outage_ms: Option<u64>,
+    /// If the group never recovers, these cover the time that was simulated. Results of 0.5.0 and
+    /// earlier lack them.
+    #[serde(default)]
+    pub phases: Option<Phases>,
 }
 
 impl Study {
@@ -363,11 +373,22 @@ impl Study {
         let study = self.id.clone();
         let total = self.total();
         let parameters = settings.clone();
-        (Row { study, run, total, point, parameters, seed, ..row }, log)
+        let version = env!("CARGO_PKG_VERSION").to_owned();
+        let library_hash = experiment.library_hash();
+        (Row { study, run, total, point, parameters, seed, version, library_hash, ..row }, log)
     }
 }
 
 impl Experiment {
+    fn library_hash(&self) -> Option<String> {
+        match self {
+            Experiment::Scenario(script) => sweep::script_library_hash(script),
+            Experiment::Steps(source, _) => source.library_hash(),
+            Experiment::Availability(failures) => failures.source.library_hash(),
+            Experiment::Heartbeats(experiment) => experiment.shared.0.library_hash(),
+        }
+    }
+
     fn run(&self, seed: u64) -> (Row, Vec<String>) {
         match self {
             Experiment::Scenario(script) => {
@@ -413,9 +434,11 @@ fn parse_lines(
     Ok(script)
 }
 
+fn has_lossy_link(world: &World) -> bool {
+    world.sites().links().any(|(_, _, quality)| quality.loss_ppm > 0)
+}
+
 fn measure(script: &Script, mut runner: SimRunner) -> (Row, Vec<String>) {
-    let has_lossy_link =
-        |world: &World| world.sites().links().any(|(_, _, quality)| quality.loss_ppm > 0);
     let has_packet_loss =
         runner.world_ref().is_some_and(has_lossy_link) || script.steps.iter().any(is_packet_loss);
 
@@ -424,7 +447,8 @@ fn measure(script: &Script, mut runner: SimRunner) -> (Row, Vec<String>) {
     let log = runner.entries().iter().flat_map(Entry::lines).collect();
     let Some(world) = runner.world_mut() else { return (Row { failure, ..Row::default() }, log) };
 
-    let outages = world.outages();
+    let mut outages = world.outages();
+    outages.groups.retain(|group| !group.is_new);
     let groups = recovery::finish_outages(world, outages.groups.clone());
     (Row { failure, groups, has_packet_loss, ..Row::from(outages) }, log)
 }
@@ -441,7 +465,11 @@ impl From<Outages> for Row {
         let two_owners_ms = groups.iter().map(|group| group.two_owners_ms).max().unwrap_or(0);
         let groups = groups
             .into_iter()
-            .map(|group| GroupResult { name: group.name, outage_ms: Some(group.total_ms) })
+            .map(|group| GroupResult {
+                name: group.name,
+                outage_ms: Some(group.total_ms),
+                phases: Some(group.phases),
+            })
             .collect();
         Row { duration_ms, groups, two_owners_ms, false_removals, ..Row::default() }
     }

@@ -16,7 +16,7 @@ use wolfden_engine::state::{ClusterState, NodeState, limits};
 use wolfden_history::format_duration;
 use wolfden_sim::Replicas;
 use wolfden_sim::fault::{Fault, NetworkPart, ServiceFault, SiteFault};
-use wolfden_sim::scenario::script::{Action, Script, Setup, StepKind};
+use wolfden_sim::scenario::script::{Action, Script, Setup, StepKind, WitnessMode};
 use wolfden_sim::scenario::{self, Failure, SimRunner};
 use wolfden_sim::world::World;
 use wolfden_sim::world::from_state::Snapshot;
@@ -39,6 +39,9 @@ pub const MAX_RESOURCES: usize = 1024;
 
 const LAB_TIMING: &str = "The scenario uses the short lab timeouts, which do not apply between \
     sites. To use the Windows timeouts everywhere, pass --timing real.";
+const REPLACED_WITNESS: &str = "The custom witness is simulated as a built-in file share witness, and \
+    its properties have no effect, because only a library that is built with resapi runs in virtual \
+    time.";
 const PACKET_LOSS: &str = "Windows tolerates less packet loss than Wolfden does; `cluster \
     validate` gives the threshold that Windows needs.";
 
@@ -131,6 +134,16 @@ impl Source {
         }
     }
 
+    /// The hash of the library of its custom witness.
+    pub(crate) fn library_hash(&self) -> Option<String> {
+        match self {
+            Source::Script(script) => script_library_hash(script),
+            Source::Adjusted(original, _) => original.library_hash(),
+            Source::Copy(copy) => copy.witness.as_ref()?.library_hash.clone(),
+            Source::State(_) | Source::Snapshot(_) => None,
+        }
+    }
+
     /// Bytes that distinguish this source from others.
     pub(crate) fn definition(&self) -> Vec<u8> {
         match self {
@@ -149,10 +162,20 @@ impl Source {
     }
 }
 
+pub(crate) fn script_library_hash(script: &Script) -> Option<String> {
+    script.steps.iter().find_map(|step| {
+        let StepKind::Setup(Setup::CustomWitness(witness)) = &step.kind else { return None };
+        witness.algorithm.as_ref()?.library_hash.clone()
+    })
+}
+
 pub(crate) fn script_caveats(script: &Script) -> Vec<&'static str> {
     let caveats = script.steps.iter().filter_map(|step| match &step.kind {
         StepKind::Setup(Setup::Nodes { profile, .. }) if *profile == Profile::default() => {
             Some(LAB_TIMING)
+        }
+        StepKind::Setup(Setup::CustomWitness(witness)) if witness.mode == WitnessMode::Replaced => {
+            Some(REPLACED_WITNESS)
         }
         StepKind::Action(Action::Fault(Fault::Site {
             fault: SiteFault::Distance { quality, .. },

@@ -666,6 +666,22 @@ fn slow_failover_is_not_a_wrong_forecast_and_names_its_largest_cause() {
     );
 }
 
+#[test]
+fn slow_failover_is_blamed_on_a_stall_and_not_on_a_faster_start() {
+    let mut cluster = Cluster::new(THREE_NODES, "");
+    let mut answer = cluster.ask("kill n2");
+    answer.groups[0].start_times.iter_mut().for_each(|(_, ms)| *ms = Some(60_000));
+    cluster.play(&["App takes 8s online", "wait 1s", "kill n2", "wait 20s"]);
+    let mut history = cluster.0.history().expect("it is recorded");
+    history.incidents.iter_mut().for_each(|incident| incident.stalled_ms = Some(7_000));
+
+    let verdict = forecast::verdict(&answer, &history, None, &cluster.copy().conditions);
+    assert_eq!(
+        verdict.expect("it has happened").reasons,
+        ["The lab's computer was stalled for 7.0 s."]
+    );
+}
+
 /// A role whose Server needs its Disk and one of two addresses.
 fn draft_lines() -> Vec<String> {
     let resources = ["A", "B", "Disk", "Server"]

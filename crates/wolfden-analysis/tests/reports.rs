@@ -33,7 +33,8 @@ const FAILING_SCENARIO: &str = "# The owner of <Web> & its twin dies; \"another\
 fn run_scenario(file: &str, text: &str) -> ScenarioRun {
     let (file, text, report) =
         (file.to_owned(), text.to_owned(), scenario::run_with_history(text, &Default::default()));
-    ScenarioRun { file, text, report, updated: false, runner: RunnerKind::Simulated }
+    let duration = std::time::Duration::from_millis(1_250);
+    ScenarioRun { file, text, report, updated: false, runner: RunnerKind::Simulated, duration }
 }
 
 /// A failing scenario, a passing one, and one that cannot be parsed.
@@ -86,6 +87,16 @@ fn html_report_escapes_user_text() {
         assert!(page.contains("&lt;Web&gt; &amp; Co"), "the name of the group is shown");
         assert!(!page.contains("<Web>") && !page.contains('\u{1}'));
         assert!(!page.contains("http"), "nothing is fetched");
+    }
+}
+
+#[test]
+fn junit_tests_have_distinct_names() {
+    let files = ["db/failover.scenario", "web/failover.scenario", "web/failover.scenario"];
+    let xml =
+        junit::xml(&files.map(|file| run_scenario(file, "nodes 1\nbegin\n"))).expect("in memory");
+    for name in ["db/failover", "web/failover", "web/failover (2)"] {
+        assert!(xml.contains(&format!("<testcase name={name:?}")), "{xml}");
     }
 }
 

@@ -121,6 +121,79 @@ fn links_between_sites_can_be_varied() {
     assert!(page.contains("<th>false removals") && page.contains("False removals a day"), "{page}");
 }
 
+/// Two nodes at two sites, with Windows' timing. `{}` stands for further lines of the setup.
+const STRETCHED: &str = "nodes 2 timing real\nsite A n1\nsite B n2\n{}\ngroup G on n1\nresource R in G\nonline G\nbegin\n";
+
+#[test]
+fn outage_follows_the_configuration() {
+    let added = "cluster resource create New --group Web --type \"Generic Application\" --property \
+        RestartAction=0\ncluster resource depend New [App]\ncluster resource online New --wait";
+    for lines in [
+        "cluster resource fail New --wait\nafter 60s\nexpect outage of Web above 50s",
+        "cluster resource depend New \"\"\noffline App\nuntil settled\ncluster resource delete App\n\
+         after 1min\nexpect outage of Web below 100ms",
+    ] {
+        assert_eq!(scenario::run(&format!("{SETUP}begin\n{added}\n{lines}\n")).failures, []);
+    }
+}
+
+#[test]
+fn wait_for_online_ends_only_when_the_role_runs() {
+    for fault in ["kill n1", "freeze n1", "kill n1 n2 n3\nafter 1min\nstart n2 n3"] {
+        let lines =
+            "until Web is Online\nexpect not Web Online on n1\nexpect outage of Web above 500ms";
+        assert_eq!(
+            scenario::run(&format!("{SETUP}begin\n{fault}\n{lines}\n")).failures,
+            [],
+            "{fault}"
+        );
+    }
+}
+
+#[test]
+fn false_removal_counts_even_if_it_costs_quorum() {
+    let setup = "dynamic quorum off\nset CrossSiteThreshold 10\nlink A B loss 40%";
+    let study =
+        study(&(STRETCHED.replace("{}", setup) + "after 15min\n"), &[], 1).expect("a study");
+    let (row, log) = study.run(0);
+    // Both nodes may log one break-up.
+    let logged = log.iter().filter(|line| line.contains(" 1135 ")).count() as u64;
+    assert!(
+        logged > 0 && (logged.div_ceil(2)..=logged).contains(&row.false_removals),
+        "{logged} {row:?}"
+    );
+}
+
+#[test]
+fn role_that_returns_late_over_a_lossy_link_has_recovered() {
+    let setup = "share Q at site C\nquorum node and share Q\nlink B C latency 100ms loss 30%";
+    let text = STRETCHED.replace("{}", setup) + "kill n1\nafter 1s\n";
+    let outages: Vec<_> = rows(&text, &[], 9).iter().map(|row| row.groups[0].outage_ms).collect();
+    assert!(outages.iter().all(Option::is_some), "{outages:?}");
+    assert!(outages.iter().any(|ms| *ms > Some(180_000)), "{outages:?}");
+}
+
+#[test]
+fn phases_add_up_and_only_two_of_them_grow_with_the_distance_to_the_witness() {
+    let setup = "share Q at site C\nquorum node and share Q\nlink B C latency 1ms";
+    let text = STRETCHED.replace("{}", setup) + "R takes 3s online\nkill n1\nuntil settled\n";
+    let all = rows(&text, &["latency B C=1ms,250ms"], 1);
+    let [near, far] = [&all[0], &all[1]].map(|row| {
+        let phases = row.groups[0].phases.expect("they are measured");
+        assert_eq!(Some(phases.to_array().iter().sum()), row.groups[0].outage_ms);
+        // CrossSiteDelay is one second, and CrossSiteThreshold is 20.
+        assert!((18_000..=21_000).contains(&phases.detection_ms), "{phases:?}");
+        assert!((3_000..3_200).contains(&phases.starting_ms), "{phases:?}");
+        phases
+    });
+    // Arbitrate needs few round trips of 500 ms.
+    assert!(
+        near.arbitration_ms > 0 && far.arbitration_ms <= near.arbitration_ms + 3 * 500,
+        "{near:?} {far:?}"
+    );
+    assert!(far.protocol_ms > near.protocol_ms + 10 * 500, "{near:?} {far:?}");
+}
+
 #[test]
 fn packet_loss_starts_at_begin() {
     let text = SETUP.replace("nodes 3\n", "nodes 3\nsite A n1\nsite B n2 n3\nlink A B loss 99%\n")

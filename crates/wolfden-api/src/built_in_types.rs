@@ -39,6 +39,13 @@ pub struct BuiltInType {
     pub why_simulated: Option<&'static str>,
 }
 
+/// Whether the type runs a user's program: Generic Application, Generic Script or Generic Service.
+#[must_use]
+pub fn is_generic(type_name: &str) -> bool {
+    let generic = [GENERIC_APPLICATION, GENERIC_SCRIPT, GENERIC_SERVICE];
+    generic.iter().any(|name| crate::names::same(name, type_name))
+}
+
 /// What a resource means to the cluster. This is finer than CLUSTER_RESOURCE_CLASS, which has no
 /// value for names and witnesses.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

@@ -394,6 +394,9 @@ pub struct Incident {
     pub roles: Vec<String>,
     /// The longest outage so far; null if there was none.
     pub longest_outage_ms: Option<u64>,
+    /// For how long the lab's computer was stalled during its outages, if at all.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stalled_ms: Option<u64>,
     /// No node had quorum for some time.
     pub is_quorum_lost: bool,
     /// What was done or went wrong, without what followed; oldest first.

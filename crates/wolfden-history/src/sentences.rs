@@ -76,6 +76,7 @@ impl Draft {
                 .collect(),
             roles: affected.into_iter().cloned().collect(),
             longest_outage_ms: outage_lengths.max(),
+            stalled_ms: (self.stalled_ms > 0).then_some(self.stalled_ms),
             is_quorum_lost: self.is_quorum_lost,
             causes: causes.map(Step::cause).collect(),
             steps: self.describe_steps(&steps, first.at, system),

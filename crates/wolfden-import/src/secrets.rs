@@ -9,13 +9,6 @@ use wolfden_config::{Document, Findings, Setting, SettingsAt, Treatment};
 
 use crate::Privacy;
 
-/// The types that pass their private properties on to a program.
-const PROGRAM_TYPES: [&str; 3] = [
-    built_in_types::GENERIC_APPLICATION,
-    built_in_types::GENERIC_SCRIPT,
-    built_in_types::GENERIC_SERVICE,
-];
-
 /// Removes the values that `privacy` does not keep, and records a finding for each object that had
 /// any.
 pub(super) fn remove_secrets(document: &mut Document, privacy: Privacy, findings: &mut Findings) {
@@ -32,7 +25,7 @@ pub(super) fn remove_secrets(document: &mut Document, privacy: Privacy, findings
     let mut incomplete = Vec::new();
     for resource in document.groups.iter_mut().flat_map(|group| &mut group.resources) {
         let mut parameters = resource.parameters.iter_mut();
-        if PROGRAM_TYPES.iter().any(|name| same(name, &resource.type_name))
+        if built_in_types::is_generic(&resource.type_name)
             && parameters.any(|(name, setting)| is_dropped(name, setting, true))
         {
             incomplete.push(resource.name.clone());

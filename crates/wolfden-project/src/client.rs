@@ -28,6 +28,10 @@ use crate::disk_use::{DiskUse, Placement};
 /// The environment variable with the address that the resource depends on.
 pub const ADDRESS_VARIABLE: &str = "WOLFDEN_ADDRESS";
 
+/// Follows a pass in which the second rule did not apply.
+pub const OUTSIDE_SERVER: &str = "Not checked: whether Offline stops the service. It accepted writes \
+    while its resource was offline, but also after the whole cluster had stopped.";
+
 /// How long one run of the command may take.
 const TIMEOUT: Duration = Duration::from_secs(10);
 const EXIT_POLL_INTERVAL: Duration = Duration::from_millis(2);
@@ -164,7 +168,7 @@ impl Client {
 
     /// Judges a write that was acknowledged while the resource was offline. Call this after all
     /// processes that the resource type has started are gone. If the server still works then, the
-    /// type has not started it.
+    /// type has not started it, which [`OUTSIDE_SERVER`] tells the user.
     ///
     /// # Errors
     /// The server has gone with those processes.
@@ -255,7 +259,7 @@ impl Client {
     }
 }
 
-/// The client of a scenario. It makes a request between the steps, whenever its resource is online,
+/// The client of a scenario in virtual time. It makes a request between the steps, whenever its resource is online,
 /// and one each time that the resource has gone offline.
 pub struct ScenarioClient {
     pub command: ClientCommand,
@@ -315,14 +319,19 @@ impl ScenarioClient {
         Ok(())
     }
 
-    /// Why the latest check failed, if it has left the verdict to [`ScenarioClient::finish`].
+    /// Whether it has made a request.
     #[must_use]
-    pub fn failure(&self) -> Option<&ClientError> {
-        self.failure.as_ref()
+    pub fn has_run(&self) -> bool {
+        self.client.is_some()
     }
 
-    /// Tries a write, which [`ScenarioClient::finish`] judges. Call this while the resource is offline
-    /// on every node, and no other resource runs a program that could be the server.
+    #[must_use]
+    pub fn has_written_while_offline(&self) -> bool {
+        self.has_written_while_offline
+    }
+
+    /// Tries a write, which [`ScenarioClient::finish`] judges. Call this while the resource and the
+    /// programs that it depends on are offline on every node.
     pub fn check_offline(&mut self) {
         if !std::mem::replace(&mut self.is_offline_checked, true) {
             self.has_written_while_offline |= self.client.as_ref().is_some_and(Client::can_write);
@@ -357,7 +366,7 @@ pub fn describe_write_while_offline(resource: &str) -> String {
 }
 
 /// The line that ends the report of a scenario that has passed with real code. `client` is the one
-/// that has run.
+/// that has made a request.
 #[must_use]
 pub fn describe_unchecked(client: Option<&ClientCommand>) -> String {
     let text = match client {

@@ -5,4 +5,5 @@
 pub mod client;
 pub mod cluster_file;
 pub mod disk_use;
+pub mod gaps;
 pub mod shared_computer;

@@ -306,6 +306,16 @@ pub struct Rejoining {
 }
 
 impl Machine {
+    /// Whether a resource has come online here, and has neither begun to stop nor lost its service.
+    /// One whose Online has falsely reported success counts, because nobody can know better yet.
+    #[must_use]
+    pub fn serves(&self, resource: Guid) -> bool {
+        let is_alive = (self.engine.is_some() && !self.is_suspended)
+            || self.isolated_until.contains_key(&resource);
+        let instance = self.instances.get(&resource);
+        is_alive && instance.is_some_and(|instance| instance.is_online && !instance.is_stopping)
+    }
+
     /// A machine whose service has never run.
     #[must_use]
     pub fn new(id: NodeId, name: &str, voter: VoterId, stored: StoredState) -> Machine {

@@ -55,6 +55,7 @@ pub use transcript::Transcript;
 
 use log_entry::Entry;
 use script::{Script, Setup, StepKind};
+use wolfden_api::built_in_types;
 use wolfden_history::History;
 
 use serde::Serialize;
@@ -107,15 +108,31 @@ pub fn join_failures(failures: &[Failure]) -> String {
     failures.iter().map(ToString::to_string).collect::<Vec<_>>().join("; ")
 }
 
-/// How a scenario went.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+/// How a test went. A later variant is worse than an earlier one.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Verdict {
     /// All expectations were met.
     Passed,
+    /// Nothing failed, but a check that the run called for could not be made.
+    Unjudged,
     /// An expectation failed.
     Failed,
     /// The file cannot be parsed; nothing was run.
     Unreadable,
+}
+
+impl Verdict {
+    /// The exit code of a test with this verdict. `git bisect run` also takes 125 for "cannot be
+    /// tested".
+    #[must_use]
+    pub const fn exit_code(self) -> u8 {
+        match self {
+            Verdict::Passed => 0,
+            Verdict::Unjudged => 125,
+            Verdict::Failed => 1,
+            Verdict::Unreadable => 2,
+        }
+    }
 }
 
 /// What [`run`] returns.
@@ -128,6 +145,10 @@ pub struct Report {
     pub sequence: Option<Sequence>,
     /// Lines that qualify the verdict, such as a warning or what was only simulated.
     pub notes: Vec<String>,
+    /// The checks that could not be made, each with what would allow it.
+    pub gaps: Vec<String>,
+    /// The resources of a `setup` file whose programs were not run.
+    pub simulated_programs: Vec<String>,
     /// The actions and notices since `begin`, or those of the setup if that has failed.
     pub entries: Vec<Entry>,
     /// The entries as lines; [`golden::with_log`] puts them into the file.
@@ -160,6 +181,8 @@ impl Report {
             history: None,
             sequence: None,
             notes: Vec::new(),
+            gaps: Vec::new(),
+            simulated_programs: Vec::new(),
             entries,
             log,
             failures,
@@ -178,11 +201,35 @@ impl Report {
             history: runner.run_history(),
             sequence: None,
             notes: Vec::new(),
+            gaps: Vec::new(),
+            simulated_programs: Vec::new(),
             entries,
             log,
             failures,
             diff: None,
         }
+    }
+
+    /// Records a check that could not be made. The scenario then cannot pass.
+    pub fn add_gap(&mut self, text: String) {
+        self.gaps.push(text);
+        self.verdict = self.verdict.max(Verdict::Unjudged);
+    }
+
+    /// The line that names the programs which were not run, if there are any.
+    #[must_use]
+    pub fn describe_simulated_programs(&self) -> Option<String> {
+        const MAX_NAMED: usize = 5;
+        let (named, others) =
+            self.simulated_programs.split_at(self.simulated_programs.len().min(MAX_NAMED));
+        let more =
+            if others.is_empty() { String::new() } else { format!(" and {} more", others.len()) };
+        (!named.is_empty()).then(|| {
+            format!(
+                "the programs of '{}'{more} were only simulated; `cluster scenario run --real` runs them",
+                named.join("', '")
+            )
+        })
     }
 }
 
@@ -287,6 +334,12 @@ pub fn run_with<R: Runner>(
         let mut runner = new_runner(&script);
         Report::from_runner(run_script(&script, &mut runner), &runner)
     };
+
+    if script.has_file() {
+        let programs =
+            script.typed_resources().filter(|(_, name)| built_in_types::is_generic(name));
+        report.simulated_programs = programs.map(|(name, _)| name.to_owned()).collect();
+    }
 
     let (script_text, expected) = golden::split(text);
     report.diff = expected.and_then(|expected| golden::diff(&expected, &report.log));

@@ -124,8 +124,8 @@ impl Cluster {
         self.runner.request(create)?.map(drop).map_err(StepError::Request)
     }
 
-    /// How much real time resource code may take before virtual time advances anyway; 5 s by
-    /// default. Raise it if `online` starts something large; lower it if a call is meant to hang.
+    /// How much real time resource code may take before virtual time advances anyway; 90 s by
+    /// default. Lower it if a call is meant to hang.
     #[must_use]
     pub fn real_time_limit(self, duration: Duration) -> Cluster {
         self.host.borrow_mut().real_time_limit = duration;

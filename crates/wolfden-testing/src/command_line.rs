@@ -25,7 +25,7 @@ pub struct LibraryOptions {
     #[arg(long = "type", value_name = "TYPE", requires = "library")]
     pub types: Vec<String>,
     /// How much real time an entry point may take before the cluster continues without it
-    /// [default: 5000]
+    /// [default: 90000]
     #[arg(long = "real-time-limit", value_name = "MS")]
     pub real_time_limit_ms: Option<u64>,
     /// Log this forbidden call instead of failing the scenario; may be repeated
@@ -119,7 +119,7 @@ impl LibraryScenario {
         let options = scenario::Options { storm_seed, records_history, ..self.options.clone() };
         let mut report = scenario::run_with(text, &self.libraries, &options);
 
-        if report.verdict == Verdict::Passed {
+        if report.verdict <= Verdict::Unjudged {
             if let Some(resource) = &self.unchecked_resource {
                 let note =
                     format!("the client was not run, because '{resource}' is only simulated");
@@ -138,6 +138,18 @@ impl LibraryScenario {
 pub fn setup_warnings(file: &Path, text: &str) -> Vec<String> {
     let script = parse_file_with(text, Some(&cluster_loader(file))).unwrap_or_default();
     setup_file(&script).map(|file| file.warnings()).unwrap_or_default()
+}
+
+/// Whether the client of the scenario's `setup` file tests a program, which only a lab can run.
+#[must_use]
+pub fn tests_a_program(file: &Path, text: &str) -> bool {
+    let script = parse_file_with(text, Some(&cluster_loader(file))).unwrap_or_default();
+    let Some(ClusterFile { document, .. }) = &setup_file(&script) else { return false };
+    let checked = document.client.as_ref().and_then(|client| document.resource(&client.resource));
+    checked.is_some_and(|(group, resource)| {
+        let mut resources = group.providers_of(resource).into_iter().chain([resource]);
+        resources.any(|resource| built_in_types::is_generic(&resource.type_name))
+    })
 }
 
 fn setup_file(script: &Script) -> Option<ClusterFile> {

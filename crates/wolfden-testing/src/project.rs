@@ -10,14 +10,15 @@ use wolfden_api::built_in_types::{self, Class};
 use wolfden_api::names::{fold, same};
 use wolfden_api::object::Object;
 use wolfden_api::{EntryPointKind, Guid};
-use wolfden_config::{Document, Group, NewCluster, Reference, ResourceType, plan};
+use wolfden_config::{AcceptedFinding, Document, Group, NewCluster, Reference, ResourceType, plan};
 use wolfden_engine::state::{ClusterState, Command, ResourceState};
 use wolfden_project::client::{self, ADDRESS_VARIABLE, Properties, ScenarioClient};
 use wolfden_project::cluster_file::{ClusterFile, is_windows_file, write_lab_files};
 use wolfden_project::disk_use::Placement;
+use wolfden_project::gaps::{CutPrograms, Unchecked};
 use wolfden_project::shared_computer;
-use wolfden_sim::scenario::Runner;
 use wolfden_sim::scenario::script::{FileCluster, Setup};
+use wolfden_sim::scenario::{Report, Runner, Verdict};
 
 use crate::Cluster;
 use crate::error::StepError;
@@ -30,6 +31,9 @@ pub(crate) struct ClientCheck {
     resource: Guid,
     /// The library's description of the resource's properties, with their defaults.
     described: Option<Vec<Description>>,
+    accepted: Vec<AcceptedFinding>,
+    /// The first cut between libraries that were running.
+    cut: Option<CutPrograms>,
 }
 
 /// The types whose real code a scenario runs: those with a native library, and the one that the
@@ -96,7 +100,9 @@ impl Cluster {
                 .is_some_and(|found| self.host.borrow().library(&found.config.type_name).is_some())
         {
             let client = ScenarioClient::new(command);
-            self.client = Some(ClientCheck { client, resource, described: None });
+            let accepted = document.accepted_findings;
+            self.client =
+                Some(ClientCheck { client, resource, described: None, accepted, cut: None });
         }
         Ok(())
     }
@@ -184,6 +190,7 @@ impl Cluster {
 
     /// Runs the file's client, if its resource is online or has gone offline.
     pub(crate) fn check_client(&mut self) -> Result<(), StepError> {
+        self.observe_cuts();
         // Time may pass during the check, which must not start another check.
         let Some(mut check) = self.client.take() else { return Ok(()) };
         let result = self.run_client(&mut check);
@@ -191,8 +198,53 @@ impl Cluster {
         result
     }
 
-    /// The lines that qualify a scenario's verdict.
-    pub(crate) fn notes(&self, has_passed: bool) -> Vec<String> {
+    /// Remembers a cut between two machines on which libraries run, if there is a client that could be
+    /// misled by it.
+    pub(crate) fn observe_cuts(&mut self) {
+        let Some(check) = self.client.as_ref().filter(|check| check.cut.is_none()) else { return };
+        let Some(world) = self.runner.world_ref() else { return };
+        let Some(state) = world.newest_state() else { return };
+
+        let host = self.host.borrow();
+        let mut running = Vec::new();
+        for machine in world.machines().values() {
+            let served = machine.instances.keys().filter(|id| machine.serves(**id));
+            let mut resources = served.filter_map(|id| state.resources.get(id));
+            let found = resources.find(|item| host.library(&item.config.type_name).is_some());
+            let group = found.and_then(|resource| state.groups.get(&resource.group));
+            running.extend(group.filter(|group| group.is_role()).map(|group| (machine, group)));
+        }
+        let mut pairs = running.iter().flat_map(|a| running.iter().map(move |b| [a, b]));
+        let cut = pairs.find(|[(a, _), (b, _)]| a.id != b.id && !world.is_connected(a.id, b.id));
+        let cut = cut.map(|pair| CutPrograms {
+            roles: pair.map(|(_, group)| group.config.name.clone()),
+            nodes: pair.map(|(machine, _)| machine.name.clone()),
+            is_on_disk: providers_of(state, check.resource)
+                .iter()
+                .any(|id| host.disks.contains(*id)),
+        });
+        drop(host);
+        if let Some(check) = &mut self.client {
+            check.cut = cut;
+        }
+    }
+
+    /// Adds to a scenario's report what the run has left unchecked.
+    pub(crate) fn qualify(&self, report: &mut Report) {
+        let has_passed = report.verdict == Verdict::Passed;
+        report.notes = self.notes(has_passed);
+        let Some(check) = self.client.as_ref().filter(|_| has_passed) else { return };
+        if check.client.has_written_while_offline() {
+            report.notes.push(client::OUTSIDE_SERVER.to_owned());
+        }
+        match check.cut.as_ref().map(|cut| cut.judge(&check.accepted)) {
+            Some(Unchecked::Note(text)) => report.notes.push(format!("Not checked: {text}.")),
+            Some(Unchecked::Gap(text)) => report.add_gap(text),
+            None => {}
+        }
+    }
+
+    fn notes(&self, has_passed: bool) -> Vec<String> {
         let host = self.host.borrow();
         let mut notes = Vec::new();
         let Some(state) = self.runner.cluster_state() else { return notes };
@@ -215,7 +267,8 @@ impl Cluster {
         let named = shared_computer::data_named_after_host(host.disks.all_contents());
         notes.extend(named.map(|text| format!("warning: {text}")));
         if has_passed && state.resources.keys().any(has_library) {
-            let command = self.client.as_ref().map(|check| &check.client.command);
+            let check = self.client.as_ref().filter(|check| check.client.has_run());
+            let command = check.map(|check| &check.client.command);
             notes.push(client::describe_unchecked(command));
         }
         notes
@@ -236,7 +289,7 @@ impl Cluster {
         };
         let owner = self.world().machines().values().find(is_online);
         let Some(node) = owner.map(|machine| machine.name.clone()) else {
-            if self.is_offline_without_other_programs(id) {
+            if self.is_offline_with_its_programs(id) {
                 check.client.check_offline();
             }
             return Ok(());
@@ -259,8 +312,9 @@ impl Cluster {
         Ok(check.client.disk_use.verdict()?)
     }
 
-    /// Whether a resource has finished going offline, and no library runs anything on any node.
-    fn is_offline_without_other_programs(&self, id: Guid) -> bool {
+    /// Whether a resource and the libraries that it depends on have finished going offline on every
+    /// node.
+    fn is_offline_with_its_programs(&self, id: Guid) -> bool {
         let Some(world) = self.runner.world_ref() else { return false };
         let Some(state) = world.quorate_state() else { return false };
         let host = self.host.borrow();
@@ -270,8 +324,10 @@ impl Cluster {
         };
 
         let mut instances = world.machines().values().flat_map(|machine| &machine.instances);
-        let is_anything_running =
-            instances.any(|(id, instance)| instance.is_running && has_library(id));
+        let providers = providers_of(state, id);
+        let is_anything_running = instances.any(|(other, instance)| {
+            instance.is_running && has_library(other) && (*other == id || providers.contains(other))
+        });
         let resource = state.resources.get(&id);
         resource.is_some_and(|found| found.state == ResourceState::Offline) && !is_anything_running
     }

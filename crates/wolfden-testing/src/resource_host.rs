@@ -174,7 +174,7 @@ impl ResourceHost {
             log_lines: Vec::new(),
             calls: Vec::new(),
             allowed_calls: Vec::new(),
-            real_time_limit: Duration::from_secs(5),
+            real_time_limit: resmon::virtual_monitor::DEFAULT_REAL_TIME_LIMIT,
             uses_virtual_clock: true,
         }
     }

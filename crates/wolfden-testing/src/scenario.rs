@@ -31,6 +31,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use resapi::Value;
+use resmon::virtual_monitor::{DEFAULT_REAL_TIME_LIMIT, REAL_TIME_LIMIT_NAME};
 use wolfden_api::{Millis, NodeId, Refusal, RequestError};
 use wolfden_project::cluster_file::ClusterFile;
 use wolfden_sim::fault::{self, Behaviour};
@@ -71,7 +72,7 @@ pub struct Options {
 impl Default for Options {
     fn default() -> Options {
         Options {
-            real_time_limit: Duration::from_secs(5),
+            real_time_limit: DEFAULT_REAL_TIME_LIMIT,
             allowed_calls: Vec::new(),
             storm_seed: None,
             file: PathBuf::new(),
@@ -133,7 +134,8 @@ pub fn run_with(text: &str, libraries: &[Library], options: &Options) -> Report 
         let error = storm::run(&mut cluster, seed, &mut |_| {}).err();
         let failures =
             error.map(|error| Failure::at(last_line, error.to_string())).into_iter().collect();
-        report = Report::from_runner(failures, &LibraryRunner::new(&mut cluster));
+        let storm = Report::from_runner(failures, &LibraryRunner::new(&mut cluster));
+        report = Report { simulated_programs: report.simulated_programs, ..storm };
     }
 
     let mut end = cluster.shut_down();
@@ -144,7 +146,12 @@ pub fn run_with(text: &str, libraries: &[Library], options: &Options) -> Report 
         report.failures.push(Failure::at(last_line, format!("at the end: {error}")));
         report.verdict = Verdict::Failed;
     }
-    report.notes = cluster.notes(report.verdict == Verdict::Passed);
+    cluster.qualify(&mut report);
+    if report.verdict == Verdict::Failed {
+        // A call that was left behind may be reported as a deadlock.
+        let exceeded = report.log.iter().find(|line| line.contains(REAL_TIME_LIMIT_NAME));
+        report.notes.extend(exceeded.map(|line| line.trim().to_owned()));
+    }
     report
 }
 
@@ -342,6 +349,7 @@ impl Runner for LibraryRunner<'_> {
             }
         } else {
             self.simulate(|runner| runner.inject_fault(fault, text))?;
+            self.cluster.observe_cuts();
             // Reap now, before the next line can restart a node that has lost power.
             let host = std::rc::Rc::clone(&self.cluster.host);
             host.borrow_mut().reap_dead_monitors(self.cluster.world());

@@ -75,7 +75,11 @@ const CASES: &[(&str, Trigger, &[&str])] = &[
         Trigger::Online,
         &["checkpoint-lie", "counts as progress only when CheckPoint changes"],
     ),
-    ("pending-for-ever", Trigger::Online, &["pending-for-ever", "PendingTimeout"]),
+    (
+        "pending-for-ever",
+        Trigger::Online,
+        &["pending-for-ever", "within the real-time limit of 800 ms"],
+    ),
     ("scribbled-handle", Trigger::Online, &["0x3039, which was never given to anyone"]),
     ("null-status", Trigger::Online, &["SetResourceStatus with a NULL status"]),
     ("closes-the-key-of-open", Trigger::Reopen, &["closed the key that Open was given"]),

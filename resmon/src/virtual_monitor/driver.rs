@@ -13,10 +13,13 @@ use std::thread::{self, ThreadId};
 use std::time::{Duration, Instant};
 
 use resapi::clock::Clock;
+use wolfden_api::call::{Cause, Status};
+use wolfden_api::codes::win32::ERROR_TIMEOUT;
 use wolfden_api::codes::win32::{ERROR_OPERATION_ABORTED, RPC_S_SERVER_UNAVAILABLE};
 use wolfden_api::monitor::state_machine::Phase;
 use wolfden_api::{EntryPointKind, Guid, Level, Refusal};
 
+use super::REAL_TIME_LIMIT_NAME;
 use super::activity_and_call_routing::{self, ActivitySignal};
 use super::{Fault, MonitorEvent, Options};
 use crate::call_record::CallRecord;
@@ -75,6 +78,8 @@ struct State {
     /// Since when, in real time, that thread has run without sleeping; `None` once virtual time no
     /// longer waits for it.
     working_since: Option<Instant>,
+    /// Virtual time has stopped waiting for the latest Online or Offline.
+    has_exceeded_limit: bool,
     /// The instance has changed since [`VirtualDriver::mark_seen`], so another job may be ready.
     has_unseen_change: bool,
     is_disconnected: bool,
@@ -237,9 +242,10 @@ impl VirtualDriver {
 
         for name in abandoned {
             let text = format!(
-                "{name} has taken {} ms of real time: virtual time continues without it",
+                "{name} has exceeded {REAL_TIME_LIMIT_NAME} of {} ms: virtual time continues without it",
                 limit.as_millis()
             );
+            state.has_exceeded_limit = true;
             state.events.push(self.log_event(Level::Warning, &text));
         }
         remaining
@@ -355,8 +361,23 @@ impl Driver for VirtualDriver {
         true
     }
 
-    fn send(&self, message: FromMonitor) {
-        lock(&self.state).events.push(MonitorEvent::Sent(message));
+    fn send(&self, mut message: FromMonitor) {
+        let mut state = lock(&self.state);
+        // PendingTimeout has then passed in an instant, which is not the library's fault.
+        if state.has_exceeded_limit
+            && let FromMonitor::Status { status, .. } = &mut message
+            && let Status::Failing(cause) | Status::Failed(cause) = status
+            && let Cause::PendingTimeout { call, .. } = cause
+        {
+            let message = format!(
+                "it did not finish within {REAL_TIME_LIMIT_NAME} of {} ms; if it needs longer, raise \
+                 --real-time-limit",
+                self.options.real_time_limit.as_millis()
+            );
+            *cause = Cause::CallFailed { call: call.clone(), code: ERROR_TIMEOUT, message };
+        }
+        state.events.push(MonitorEvent::Sent(message));
+        drop(state);
         self.signal.notify_activity();
     }
 
@@ -369,6 +390,7 @@ impl Driver for VirtualDriver {
         let mut state = lock(&self.state);
         let is_pending = matches!(instance.phase(), Phase::OnlinePending | Phase::OfflinePending);
         if is_pending && !state.is_pending {
+            state.has_exceeded_limit = false;
             state.working_since = Some(Instant::now());
         }
         state.is_pending = is_pending;

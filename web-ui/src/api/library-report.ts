@@ -137,9 +137,10 @@ export function summarizeReport(report: Inspection | TestReport): {
   let outcome = 'has no errors';
   if (failed > 0) outcome = 'breaks rules of the Resource API';
   else if (report.isUntested) outcome = 'could not be tested';
+  else if (incomplete > 0) outcome = 'could not be judged';
 
   return {
-    isGood: failed === 0 && !report.isUntested,
+    isGood: failed === 0 && incomplete === 0 && !report.isUntested,
     text: `${report.type} ${outcome}: ${counts}.${notChecked}`,
   };
 }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use resmon::{LoadError, SimulationExport};
 use serde_json::Value;
+use sha2::{Digest, Sha256};
 use wolfden_api::object::Object;
 use wolfden_engine::state::ClusterState;
 use wolfden_sim::arbitration::{Algorithm, Error, Loader};
@@ -47,7 +48,13 @@ pub(crate) fn load(
     let export =
         SimulationExport::load(&file).map_err(|error| explain(error, &folder.join(library)))?;
     let export = export.ok_or(Error::NotSimulated)?;
-    Algorithm::new(Arc::new(move |message: &str| export.exchange(message)), type_name, Some(file))
+    let path = resmon::library_file(&file).unwrap_or_else(|| file.clone().into());
+    let bytes = std::fs::read(&path).map_err(|error| Error::Library(format!("{file}: {error}")))?;
+    let exchange = Arc::new(move |message: &str| export.exchange(message));
+    let mut algorithm = Algorithm::new(exchange, type_name, Some(file))?;
+    algorithm.library_hash =
+        Some(Sha256::digest(bytes).iter().map(|byte| format!("{byte:02x}")).collect());
+    Ok(algorithm)
 }
 
 /// Prepares a type to run in real Resource Monitors.

@@ -21,10 +21,10 @@ const MAX_SPAN: Millis = Millis(100 * 365 * 86_400_000);
 #[derive(Subcommand, Debug, Clone, PartialEq)]
 pub enum Scenario {
     /// Run scenarios in the simulator and compare the output with the log recorded in each scenario
-    /// file. To use real processes instead of the simulator, specify --real
+    /// file. A scenario whose client tests a program runs in a lab of real processes instead
     ///
-    /// The exit code is 0 if all scenarios pass, 1 if any scenario fails, and 2 if a scenario
-    /// cannot be read, parsed or run.
+    /// The exit code is 0 if all scenarios pass, 1 if any scenario fails, 2 if a scenario cannot be
+    /// read, parsed or run, and 125 if none fails but one could not be judged.
     Run(Run),
     /// Check scenario files without running them
     Check {
@@ -58,11 +58,14 @@ pub struct Run {
     /// Run each scenario in a temporary lab, using real processes instead of the simulator
     #[arg(long, conflicts_with_all = ["real_time_limit_ms", "allowed_calls", "storms", "seed"])]
     pub real: bool,
+    /// Use the simulator even if the client of the `setup` file tests a program, which is then not run
+    #[arg(long, conflicts_with = "real")]
+    pub simulate: bool,
     /// Keep the lab folder, including the node logs
-    #[arg(long, requires = "real")]
+    #[arg(long, conflicts_with_all = ["simulate", "update", "storms", "seed"])]
     pub keep: bool,
     /// Add this time to the limit of every `until` statement, for a slow or busy computer
-    #[arg(long, requires = "real", value_name = "SECONDS")]
+    #[arg(long, conflicts_with_all = ["simulate", "update", "storms", "seed"], value_name = "SECONDS")]
     pub slack: Option<u32>,
     #[command(flatten)]
     pub libraries: wolfden_testing::command_line::LibraryOptions,

@@ -1,6 +1,6 @@
 //! `cluster lab`, `cluster stop` and `cluster start`.
 
-use anyhow::{Result, anyhow};
+use anyhow::Result;
 use wolfden_api::codes::win32::ERROR_IO_PENDING;
 use wolfden_client::rest::Call;
 use wolfden_config::ClientCommand;
@@ -76,15 +76,7 @@ pub(crate) async fn run(session: &Session, verb: Lab) -> Result<()> {
         Lab::Client { .. } => {
             let response = session.client.lab_client().wait(MAX_WAIT_S).await?;
             session.print(&response, || format_client(response.as_ref()))?;
-            let Some(ClientView { group, lost, error, data_not_on_disk, .. }) = response else {
-                return Ok(());
-            };
-            super::lab_client::check_data(session, &group, lost > 0).await?;
-            if let Some(finding) = data_not_on_disk {
-                return Err(anyhow!(finding));
-            }
-            error
-                .map_or(Ok(()), |error| Err(anyhow!("the client's latest request failed: {error}")))
+            super::lab_client::judge(session, response).await
         }
         Lab::Site { site, nodes, witness } => place(session, &site, nodes, witness).await,
     }

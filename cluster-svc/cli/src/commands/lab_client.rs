@@ -17,9 +17,11 @@ use wolfden_lab::PropertiesError;
 use wolfden_os::searchable_dirs;
 use wolfden_project::client::{Client, describe_write_while_offline};
 use wolfden_project::disk_use::{self, DiskUse, Placement};
+use wolfden_project::gaps::Unchecked;
 use wolfden_project::shared_computer;
-use wolfden_view::states::ResourceState;
+use wolfden_view::lab_client::ClientView;
 
+use crate::error::CliError;
 use crate::session::Session;
 
 const INTERVAL: Duration = Duration::from_millis(50);
@@ -44,6 +46,7 @@ pub(super) async fn run(session: &Session, command: &ClientCommand) -> Result<()
         result => result?,
     };
     let view = session.client.resource(resource).await?;
+    let began = session.client.history().await?.to;
     let disks = wolfden_lab::client_disks(&session.client, resource).await.unwrap_or_default();
     let mut placement = Placement { owner: view.owner_node, disks };
     let mut disk_use = DiskUse::new(command);
@@ -61,8 +64,10 @@ pub(super) async fn run(session: &Session, command: &ClientCommand) -> Result<()
         let view = timeout(LOOKUP_TIMEOUT, session.client.resource(resource).into_future()).await;
         view.ok()?.ok()
     };
-    let is_offline =
-        async || look_up().await.is_some_and(|view| view.state == ResourceState::Offline);
+    let is_offline = async || match look_up().await {
+        Some(view) => wolfden_lab::offline_ms(&session.client, &view).await.is_some(),
+        None => false,
+    };
     let mut has_written_while_offline = false;
     let mut summary = Summary::default();
     let mut last_answer = Instant::now();
@@ -121,11 +126,49 @@ pub(super) async fn run(session: &Session, command: &ClientCommand) -> Result<()
     })?;
     check_data(session, &view.owner_group, !summary.lost.is_empty()).await?;
     ensure!(!is_interrupted, "{resource} does not answer, so its last writes were not checked");
-    Ok(wolfden_lab::check_disk_use(&session.client, &mut disk_use).await?)
+    wolfden_lab::check_disk_use(&session.client, &mut disk_use).await?;
+    check_cuts(session, &view.owner_group, began).await
+}
+
+/// The verdict on what the lab's own client has seen.
+pub(super) async fn judge(session: &Session, client: Option<ClientView>) -> Result<()> {
+    let Some(ClientView { group, lost, error, data_not_on_disk, acknowledged, .. }) = client else {
+        let advice = "add a [client] table to its file, or use `cluster lab client RESOURCE --client COMMAND`";
+        bail!(CliError::Unjudged(format!(
+            "could not judge the lab, which has no client; {advice}"
+        )));
+    };
+    check_data(session, &group, lost > 0).await?;
+    if let Some(finding) = data_not_on_disk {
+        bail!(finding);
+    }
+    if let Some(error) = error {
+        bail!("the client's latest request failed: {error}");
+    }
+    if acknowledged == 0 {
+        bail!(CliError::Unjudged(format!("could not judge {group}, which has not answered yet")));
+    }
+    check_cuts(session, &group, 0).await
+}
+
+/// Fails if a cut since this time of the history should have separated programs.
+async fn check_cuts(session: &Session, group: &str, since: u64) -> Result<()> {
+    let Ok(lab) = session.client.lab().await else { return Ok(()) };
+    let Some(cut) = wolfden_lab::cut_between_programs(&session.client, Some(group), since).await?
+    else {
+        return Ok(());
+    };
+    // The lab may run on another computer, or under another account.
+    let accepted = wolfden_lab::accepted_findings(Path::new(&lab.directory)).unwrap_or_default();
+    match cut.judge(&accepted) {
+        Unchecked::Note(text) => eprintln!("Not checked: {text}."),
+        Unchecked::Gap(text) => bail!(CliError::Unjudged(text)),
+    }
+    Ok(())
 }
 
 /// Fails if the role `group` has lost writes, and warns of data that a real failover may lose.
-pub(super) async fn check_data(session: &Session, group: &str, has_lost: bool) -> Result<()> {
+async fn check_data(session: &Session, group: &str, has_lost: bool) -> Result<()> {
     let directory = session.client.lab().await.ok().map(|lab| PathBuf::from(lab.directory));
     let disks = directory.as_deref().map(wolfden_lab::disks_of).unwrap_or_default();
     if let Some(text) = shared_computer::data_named_after_host(disks) {

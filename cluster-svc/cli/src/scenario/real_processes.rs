@@ -14,6 +14,8 @@
 //! | `conditions` | checks and waits for conditions |
 //! | `setup` | groups, resources, devices |
 //! | `actions` | commands and faults |
+//! | `file_client` | judges what the client of the `setup` file sees |
+//! | `observations` | what really ran, from the lab's history |
 //! | `notice_listener` | records the nodes' notices |
 //! | `single_host_invariant` | no resource on two nodes |
 //! | `unsupported_steps` | what only the simulator can run |
@@ -21,8 +23,10 @@
 mod actions;
 mod cluster_status;
 mod conditions;
+mod file_client;
 mod lab_client;
 mod notice_listener;
+mod observations;
 mod setup;
 mod single_host_invariant;
 pub(super) mod unsupported_steps;
@@ -36,9 +40,8 @@ use anyhow::{Context, Result, anyhow, bail};
 use tokio::runtime::Runtime;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::watch;
-use wolfden_api::built_in_types::Class;
-use wolfden_api::names::same;
 use wolfden_api::{Millis, RequestError, Time, Witness};
+use wolfden_config::AcceptedFinding;
 use wolfden_engine::NetworkLayout;
 use wolfden_engine::state::properties::{Profile, Timing};
 use wolfden_lab::{LabFile, LabOptions, Overrides, RunningLab};
@@ -46,21 +49,19 @@ use wolfden_node::clock::Clock;
 use wolfden_os::lab_clock::LabClock;
 use wolfden_os::private_files;
 use wolfden_os::scratch_dir::ScratchDir;
-use wolfden_project::client::{ClientError, Properties, ScenarioClient, describe_unchecked};
+use wolfden_project::client::describe_unchecked;
 use wolfden_project::cluster_file::ClusterFile;
-use wolfden_project::disk_use::Placement;
+use wolfden_project::gaps::{CutPrograms, Unchecked};
 use wolfden_project::shared_computer;
 use wolfden_sim::fault::Fault;
 use wolfden_sim::scenario::log_entry::Entry;
 use wolfden_sim::scenario::script::{
-    self, AdminRequest, Condition, Moment, Script, Setup, Step, StepKind, WriteOutcome,
+    self, AdminRequest, Condition, Moment, Script, Setup, WriteOutcome,
 };
 use wolfden_sim::scenario::{Failure, Report, RunHistory, Runner, Verdict, run_script};
-use wolfden_view::ResourceView;
-use wolfden_view::admin_command::DEFAULT_WAIT_S;
-use wolfden_view::states::ResourceState;
 use wolfden_view::wait::Wait;
 
+use self::file_client::FileClient;
 use self::lab_client::LabClient;
 use self::notice_listener::NoticeListener;
 use self::single_host_invariant::SingleHostCheck;
@@ -71,8 +72,6 @@ const DIRECTORY_PREFIX: &str = "wolfden-scenario-";
 const TOLERANCE: Duration = Duration::from_secs(3);
 /// Time limit for the cluster to settle after the preparations.
 const SETTLE_TIMEOUT: Duration = Duration::from_secs(90);
-/// How long a server may take to answer after it has come online, as with `cluster up --wait`.
-const FIRST_ANSWER_TIMEOUT: Duration = Duration::from_secs(DEFAULT_WAIT_S as u64);
 /// Interval of polling for a condition.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// Maximum delay until a node's event arrives here.
@@ -115,21 +114,25 @@ pub(crate) fn run_real(script: &Script, options: &RealOptions) -> Result<RealRep
     runner.close();
 
     if failures.is_empty()
-        && let Some(client) = &mut runner.file_client
-        && let Err(error) = client.finish()
+        && let Some(Err(error)) = runner.file_client.as_ref().map(FileClient::finish)
     {
-        let resource = &client.command.resource;
-        let text = format!("at the end: the client of '{resource}' reports a problem: {error}");
-        failures.push(Failure::at(script.steps.last().map_or(1, |step| step.line), text));
+        failures
+            .push(Failure::at(script.steps.last().map_or(1, |step| step.line), error.to_string()));
     }
 
     let mut report = Report::from_runner(failures, &runner);
     let named = shared_computer::data_named_after_host(wolfden_lab::disks_of(&runner.directory));
     report.notes.extend(named.map(|text| format!("warning: {text}")));
-    let has_file = |step: &Step| matches!(step.kind, StepKind::Setup(Setup::File { .. }));
-    if report.verdict == Verdict::Passed && script.steps.iter().any(has_file) {
-        let command = runner.file_client.as_ref().map(|client| &client.command);
-        report.notes.push(describe_unchecked(command));
+    if report.verdict == Verdict::Passed {
+        match &runner.file_client {
+            Some(client) => report.notes.extend(client.notes()),
+            None => report.notes.extend(script.has_file().then(|| describe_unchecked(None))),
+        }
+        match runner.cut.as_ref().map(|cut| cut.judge(&runner.accepted)) {
+            Some(Unchecked::Note(text)) => report.notes.push(format!("Not checked: {text}.")),
+            Some(Unchecked::Gap(text)) => report.add_gap(text),
+            None => {}
+        }
     }
     let kept_dir = options.keep.then(|| runner.directory.clone());
     Ok(RealReport { report, kept_dir, is_interrupted: *runner.interrupt.borrow() })
@@ -142,8 +145,11 @@ struct RealRunner {
     directory: PathBuf,
     options: RealOptions,
     /// The client of the `setup` file.
-    file_client: Option<ScenarioClient>,
-    last_answer: Option<Answer>,
+    file_client: Option<FileClient>,
+    /// What the `setup` file accepts.
+    accepted: Vec<AcceptedFinding>,
+    /// A cut that should have separated programs. It is known at the end of the script.
+    cut: Option<CutPrograms>,
     /// Removes `directory`; `None` if that is to be kept.
     _scratch: Option<ScratchDir>,
     clock: Clock,
@@ -184,24 +190,6 @@ struct ScenarioCluster {
     fault_wait: Option<Wait>,
     /// Why the last action has failed, if it was a command with `--wait`.
     command_failure: Option<String>,
-}
-
-/// A success of the file's client.
-struct Answer {
-    owner: String,
-    /// The lab time at which the resource was seen online before the client ran.
-    seen_at: Duration,
-}
-
-/// The client's resource, while it is online.
-struct OnlineResource {
-    placement: Placement,
-    /// The lab time at which it came online.
-    since: Duration,
-    /// The lab time at which it was looked up.
-    seen_at: Duration,
-    /// The properties for its client.
-    properties: Properties,
 }
 
 impl RealRunner {
@@ -261,7 +249,8 @@ impl RealRunner {
             directory,
             options: options.clone(),
             file_client: None,
-            last_answer: None,
+            accepted: Vec::new(),
+            cut: None,
             _scratch: scratch,
             clock,
             began_at: None,
@@ -350,101 +339,26 @@ impl RealRunner {
         }
 
         let file = LabFile::new(file, Overrides::default())?;
-        self.file_client = file.document.client.clone().map(ScenarioClient::new);
+        self.file_client = file.document.client.clone().map(FileClient::new);
+        self.accepted.clone_from(&file.document.accepted_findings);
         self.timing = file.document.cluster.timing.unwrap_or(Timing::Real);
-        self.start_lab(LabOptions { file: Some(file), ..LabOptions::default() })
+        self.start_lab(LabOptions { file: Some(file), ..LabOptions::default() })?;
+        self.run_step(async |cluster| cluster.running_lab().map(RunningLab::start_client))
     }
 
-    /// Runs the client of the `setup` file, if its resource is online or has gone offline.
-    fn check_client(&mut self) -> Result<()> {
-        let Some(resource) =
-            self.file_client.as_ref().map(|client| client.command.resource.clone())
-        else {
-            return Ok(());
-        };
-        let online = self.run_step(async |cluster| Ok(cluster.find_online(&resource).await))?;
-        if let Some(online) = online {
-            return self.check_online_client(&resource, online);
-        }
-
-        let is_offline = self.run_step(async |cluster| {
-            Ok(cluster.is_offline_without_other_programs(&resource).await)
-        })?;
-        if is_offline {
-            self.run_client(ScenarioClient::check_offline)?;
-        }
-        Ok(())
-    }
-
-    /// A program is online as soon as it runs, which is before it listens. The scenario therefore
-    /// waits for the server's first answer, or else the next step could stop the server unchecked.
-    fn check_online_client(&mut self, resource: &str, mut online: OnlineResource) -> Result<()> {
-        let deadline = self.cluster.lab_time() + FIRST_ANSWER_TIMEOUT;
-        loop {
-            let OnlineResource { placement, since, seen_at, properties } = online;
-            let owner = placement.owner.clone();
-            let problem =
-                format!("'{resource}' is online on {owner}, but its client reports a problem");
-            let checked = self.run_client(move |client| client.check(&properties, &placement))?;
-            let failure = match &checked {
-                Ok(()) => self.file_client.as_ref().and_then(ScenarioClient::failure),
-                Err(error @ ClientError::Failed(_)) => Some(error),
-                Err(_) => return checked.context(problem),
-            };
-            let Some(failure) = failure.map(ToString::to_string) else {
-                self.last_answer = Some(Answer { owner, seen_at });
-                return self.check_disk_use();
-            };
-
-            // A fault may explain why a server has stopped answering, or is no longer online.
-            let is_starting = self
-                .last_answer
-                .as_ref()
-                .is_none_or(|last| last.owner != owner || last.seen_at < since);
-            if !is_starting {
-                return checked.context(problem);
-            }
-            let still_online = self.run_step(async |cluster| {
-                tokio::time::sleep(POLL_INTERVAL).await;
-                Ok(cluster.find_online(resource).await)
-            })?;
-            let Some(still_online) = still_online else {
-                return checked.context(problem);
-            };
-
-            if self.cluster.lab_time() >= deadline {
-                bail!(
-                    "'{resource}' is online on {owner}, but its client has not succeeded within \
-                     {DEFAULT_WAIT_S} seconds: {failure}. Check that the server listens on the \
-                     address and port that the client uses. To keep the cluster log with the \
-                     server's output, add --keep"
-                );
-            }
-            online = still_online;
-        }
-    }
-
-    /// Fails if the client's data has survived a failover outside the role's disks.
-    fn check_disk_use(&mut self) -> Result<()> {
-        let mut client = self.file_client.take().context("the file has no client")?;
-        let checked = self.run_step(async |cluster| {
-            Ok(wolfden_lab::check_disk_use(cluster.client.lab()?, &mut client.disk_use).await?)
-        });
-        self.file_client = Some(client);
-        checked
-    }
-
-    /// Runs `check` on another thread, because the lab needs this one meanwhile.
-    fn run_client<T: Send + 'static>(
+    /// Runs a step that needs the client of the `setup` file, if there is one.
+    fn with_client(
         &mut self,
-        check: impl FnOnce(&mut ScenarioClient) -> T + Send + 'static,
-    ) -> Result<T> {
-        let mut client = self.file_client.take().context("the file has no client")?;
-        let (checked, client) = self.run_step(async |_| {
-            Ok(tokio::task::spawn_blocking(move || (check(&mut client), client)).await?)
-        })?;
+        step: impl AsyncFnOnce(&mut FileClient, &ScenarioCluster) -> Result<()>,
+    ) -> Result<()> {
+        let Some(mut client) = self.file_client.take() else { return Ok(()) };
+        let result = self.run_step(async |cluster| step(&mut client, cluster).await);
         self.file_client = Some(client);
-        Ok(checked)
+        result
+    }
+
+    fn check_client(&mut self) -> Result<()> {
+        self.with_client(async |client, cluster| client.check(cluster).await)
     }
 
     fn start_lab(&mut self, options: LabOptions) -> Result<()> {
@@ -618,7 +532,15 @@ impl Runner for RealRunner {
                 bail!("the witness violated the invariant {invariant}");
             }
         }
-        self.run_step(async |cluster| cluster.check_acknowledged_writes().await)
+        self.with_client(async |client, cluster| client.check_at_end(cluster).await)?;
+
+        let resource = self.file_client.as_ref().map(|client| client.command.resource.clone());
+        self.cut = self.run_step(async |cluster| {
+            cluster.check_acknowledged_writes().await?;
+            cluster.check_single_hosts().await?;
+            cluster.find_cut_programs(resource.as_deref()).await
+        })?;
+        Ok(())
     }
 
     fn run_history(&self) -> Option<RunHistory> {
@@ -633,36 +555,6 @@ impl Runner for RealRunner {
 impl ScenarioCluster {
     fn running_lab(&self) -> Result<&RunningLab> {
         self.lab.as_ref().context("the lab has not been started")
-    }
-
-    /// `None` unless the resource is online on a node that is running.
-    async fn find_online(&self, resource: &str) -> Option<OnlineResource> {
-        let lab = self.client.lab().ok()?;
-        // Ask the node that judges the conditions. Another may not have seen what `until` has seen.
-        let resources = self.fetch_objects().await.ok()?.resources;
-        let found =
-            resources.into_iter().find(|view| wolfden_api::names::same(&view.name, resource))?;
-        let seen_at = self.lab_time();
-        let since = seen_at.saturating_sub(Duration::from_millis(found.since_ms));
-        // The cluster may not have noticed yet that the owner has stopped.
-        let is_owner_running = self.client.find_node(&found.owner_node).await.ok()?.is_some();
-        if found.state != ResourceState::Online || !is_owner_running {
-            return None;
-        }
-        let properties = wolfden_lab::client_properties(lab, resource).await.ok()?;
-        let disks = wolfden_lab::client_disks(lab, resource).await.unwrap_or_default();
-        let placement = Placement { owner: found.owner_node, disks };
-        Some(OnlineResource { placement, since, seen_at, properties })
-    }
-
-    /// Whether a resource has finished going offline, and no other resource runs a program.
-    async fn is_offline_without_other_programs(&self, resource: &str) -> bool {
-        let Ok(objects) = self.fetch_objects().await else { return false };
-        let is_stopped = |view: &ResourceView| {
-            let may_run_program = Class::of(&view.resource_type) == Class::Other;
-            view.state == ResourceState::Offline || !(may_run_program || same(&view.name, resource))
-        };
-        objects.resources.iter().all(is_stopped)
     }
 
     /// The time on the lab's clock. A script's waits use it, so that a stall of the computer does

@@ -1,7 +1,8 @@
 //! The files of a study: its rows as CSV and JSON lines, and its reports.
 //!
 //! A CSV file has the fields of a [`Row`] as columns. Those between `point` and `seed` are the
-//! parameters, and each group has the column `outage_ms:NAME`.
+//! parameters, and each group has the column `outage_ms:NAME` and one for each phase. A parameter
+//! that is a duration is repeated as a number in `parameter_ms:NAME`.
 //!
 //! A row holds the results of one run, and its `point` numbers the run's combination of parameter
 //! values.
@@ -15,20 +16,25 @@ use anyhow::{Context, Result};
 use clusreg::VecSet;
 use wolfden_analysis::report;
 use wolfden_analysis::study::{GroupResult, Row, Setting, Summary};
+use wolfden_api::Millis;
+use wolfden_sim::world::outages::Phases;
 
 use crate::args::StudyOutputs;
 use crate::error::PathContext;
 
 const OUTAGE_PREFIX: &str = "outage_ms:";
-/// The outage of a group that never recovers.
-const NEVER: &str = "never";
+/// The outage of a group that never recovers. pandas and R read it as a number.
+const NEVER: &str = "Inf";
+/// The same in the results of 0.5.0 and earlier.
+const EARLIER_NEVER: &str = "never";
 /// The number of columns before the parameters.
 const LEADING_COLUMNS: usize = 4;
 
 /// The files that were asked for. All are created at the start, so that a wrong path costs no runs.
 pub(super) struct ResultFiles {
     csv: Option<(PathBuf, csv::Writer<File>)>,
-    has_header: bool,
+    /// The names of the parameters that are durations; `None` until the header has been written.
+    durations: Option<Vec<String>>,
     groups: VecSet<String>,
     jsonl: Option<(PathBuf, File)>,
     html: Option<(PathBuf, File)>,
@@ -46,7 +52,7 @@ impl ResultFiles {
         };
         Ok(ResultFiles {
             csv: create(&outputs.csv)?.map(|(path, file)| (path, csv::Writer::from_writer(file))),
-            has_header: false,
+            durations: None,
             groups,
             jsonl: create(&outputs.jsonl)?,
             html: create(&outputs.html)?,
@@ -57,9 +63,14 @@ impl ResultFiles {
     /// Appends a row, without buffering.
     pub(super) fn write_row(&mut self, row: &Row) -> Result<()> {
         if let Some((path, writer)) = &mut self.csv {
-            let columns = to_columns(row, &self.groups);
-            if !self.has_header {
-                self.has_header = true;
+            let is_first = self.durations.is_none();
+            let durations = self.durations.get_or_insert_with(|| {
+                let timed =
+                    row.parameters.iter().filter(|item| Millis::parse(&item.value).is_some());
+                timed.map(|setting| setting.name.clone()).collect()
+            });
+            let columns = to_columns(row, &self.groups, durations);
+            if is_first {
                 writer.write_record(columns.iter().map(|(name, _)| name)).with_path(path)?;
             }
             writer.write_record(columns.iter().map(|(_, value)| value)).with_path(path)?;
@@ -108,7 +119,7 @@ pub(super) fn read(path: &Path) -> Result<Vec<Row>> {
 }
 
 /// Each column's name and value.
-fn to_columns(row: &Row, groups: &VecSet<String>) -> Vec<(String, String)> {
+fn to_columns(row: &Row, groups: &VecSet<String>, durations: &[String]) -> Vec<(String, String)> {
     fn column(name: &str, value: Option<impl ToString>) -> (String, String) {
         (name.to_owned(), value.map(|value| value.to_string()).unwrap_or_default())
     }
@@ -139,7 +150,24 @@ fn to_columns(row: &Row, groups: &VecSet<String>) -> Vec<(String, String)> {
         column("description", row.description.as_ref()),
         column("failure", row.failure.as_ref()),
         column("replay", Some(&row.replay)),
+        column("version", Some(&row.version)),
+        column("library_hash", row.library_hash.as_ref()),
     ]);
+    for name in groups.iter() {
+        let phases =
+            row.groups.iter().find(|group| group.name == *name).and_then(|group| group.phases);
+        for (index, phase) in Phases::NAMES.iter().enumerate() {
+            columns.push(column(
+                &format!("{phase}_ms:{name}"),
+                phases.map(|all| all.to_array()[index]),
+            ));
+        }
+    }
+    for name in durations {
+        let value = row.parameters.iter().find(|setting| setting.name == *name);
+        let ms = value.and_then(|setting| Millis::parse(&setting.value)).map(|span| span.0);
+        columns.push(column(&format!("parameter_ms:{name}"), ms));
+    }
     columns
 }
 
@@ -158,8 +186,14 @@ fn from_columns(columns: &[(&str, &str)]) -> Result<Row> {
     let mut groups = Vec::new();
     for (title, value) in results.iter().filter(|(_, value)| !value.is_empty()) {
         if let Some(name) = title.strip_prefix(OUTAGE_PREFIX) {
-            let outage_ms = if *value == NEVER { None } else { Some(required(results, title)?) };
-            groups.push(GroupResult { name: name.to_owned(), outage_ms });
+            let is_never = [NEVER, EARLIER_NEVER].contains(value);
+            let outage_ms = if is_never { None } else { Some(required(results, title)?) };
+            let mut phases = Vec::new();
+            for phase in Phases::NAMES {
+                phases.extend(optional::<u64>(results, &format!("{phase}_ms:{name}"))?);
+            }
+            let phases = phases.try_into().ok().map(Phases::from_array);
+            groups.push(GroupResult { name: name.to_owned(), outage_ms, phases });
         }
     }
 
@@ -185,6 +219,8 @@ fn from_columns(columns: &[(&str, &str)]) -> Result<Row> {
         runs_needed: optional(results, "runs_needed")?,
         description: optional(results, "description")?,
         failure: optional(results, "failure")?,
+        version: optional(results, "version")?.unwrap_or_default(),
+        library_hash: optional(results, "library_hash")?,
         replay: required(results, "replay")?,
     })
 }

@@ -1,29 +1,26 @@
 //! Runs the client that a configuration document has given to the lab.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use tokio::task::spawn_blocking;
+use tokio::task::{JoinHandle, spawn_blocking};
 use tokio::time::{Instant, timeout};
-use wolfden_api::built_in_types::Class;
-use wolfden_api::rpc::Kind;
 use wolfden_client::rest;
 use wolfden_config::ClientCommand;
-use wolfden_history::RoleStatus;
 use wolfden_node::clock::Clock;
-use wolfden_project::client::{
-    ADDRESS_VARIABLE, Client, ClientError, Properties, describe_write_while_offline,
-};
-use wolfden_project::disk_use::{DataNotOnDisk, DiskUse, Placement};
-use wolfden_view::ResourceView;
+use wolfden_project::client::{Client, ClientError, Properties, describe_write_while_offline};
+use wolfden_project::disk_use::{DiskUse, Placement};
 use wolfden_view::lab_client::ClientKind;
-use wolfden_view::states::ResourceState;
 
-use super::{ClientSlot, LOOKUP_INTERVAL, LOOKUP_TIMEOUT, LabClient};
+use super::lookup::{check_disk_use, client_disks, client_properties, offline_ms};
+use super::{ClientSlot, LOOKUP_INTERVAL, LabClient};
 use crate::state::LabState;
 
+/// How long a request waits for a lookup. A cluster in trouble answers slowly, and the client must go
+/// on writing just then.
+const LOOKUP_PATIENCE: Duration = Duration::from_millis(100);
 /// The pause between two requests. Each one starts a shell.
 const INTERVAL_MS: u32 = 200;
 /// How often a lab without a client checks whether it has been given one.
@@ -49,13 +46,52 @@ struct Session {
     /// The folders of the resource's disks at the latest lookup.
     disks: Vec<PathBuf>,
     disk_use: DiskUse,
-    /// The resource was offline at the latest lookup.
-    is_offline: bool,
-    /// The lab has warned of a write that was acknowledged while the resource was offline.
-    has_warned: bool,
+    /// For how long the resource had been offline at the latest lookup.
+    offline_ms: Option<u64>,
+    /// The lookup that an earlier request has stopped waiting for.
+    lookup: Option<JoinHandle<Lookup>>,
     lost: BTreeSet<u64>,
     /// Why the latest read failed.
     read_error: Option<String>,
+}
+
+/// The answers of the cluster. Each is `None` if it was not needed, or did not come in time.
+#[derive(Default)]
+struct Lookup {
+    owner: Option<String>,
+    offline_ms: Option<u64>,
+    properties: Option<Result<Properties, String>>,
+    disks: Option<Vec<PathBuf>>,
+}
+
+impl Lookup {
+    /// `known_owner` is the node for which the properties are still fresh.
+    async fn make(
+        cluster: rest::Client,
+        name: String,
+        known_owner: Option<String>,
+        needs_disks: bool,
+    ) -> Lookup {
+        let mut lookup = Lookup::default();
+        let answers = async {
+            let resource = match cluster.resource(&name).await {
+                Ok(resource) => resource,
+                Err(error) => return lookup.properties = Some(Err(error.to_string())),
+            };
+            lookup.owner = Some(resource.owner_node.clone());
+            lookup.offline_ms = offline_ms(&cluster, &resource).await;
+            // The role may have another address on a new owner.
+            if lookup.owner != known_owner {
+                let properties = client_properties(&cluster, &name).await;
+                lookup.properties = Some(properties.map_err(|error| error.to_string()));
+                if needs_disks {
+                    lookup.disks = client_disks(&cluster, &name).await.ok();
+                }
+            }
+        };
+        let _ = timeout(LOOKUP_INTERVAL, answers).await;
+        lookup
+    }
 }
 
 /// Runs the lab's client whenever it has one, until the lab stops.
@@ -72,10 +108,14 @@ pub(crate) async fn run(lab: Weak<LabState>, slot: ClientSlot) {
 
         let mut pause = IDLE_INTERVAL;
         if let Some(session) = &mut session {
-            if check_number > *slot.finished_checks.borrow() {
+            let is_check = check_number > *slot.finished_checks.borrow();
+            if is_check {
+                // A lookup in progress may describe the past.
+                session.lookup = None;
                 session.properties_due_at = Instant::now();
                 session.read_due_at = Instant::now();
             }
+            session.look_up(&lab, is_check).await;
             let result = session.request(&lab).await;
             let first = match &result {
                 Err(error) if session.client.is_none() => Err(error.to_string()),
@@ -115,8 +155,8 @@ impl Session {
             read_due_at: Instant::now(),
             owner: String::new(),
             disks: Vec::new(),
-            is_offline: false,
-            has_warned: false,
+            offline_ms: None,
+            lookup: None,
             lost: BTreeSet::new(),
             read_error: None,
         }
@@ -124,7 +164,6 @@ impl Session {
 
     /// Makes one request, and reads the writes back if that is due. Returns whether it has read them.
     async fn request(&mut self, lab: &LabState) -> Result<bool, ClientError> {
-        self.look_up(lab).await;
         let placement = Placement { owner: self.owner.clone(), disks: self.disks.clone() };
         self.disk_use.before_write(&placement);
 
@@ -144,8 +183,8 @@ impl Session {
         let reader = writer.clone();
         blocking(move || writer.request()).await?;
         self.disk_use.after_acknowledgement();
-        if self.is_offline && !self.command.probe {
-            self.warn_if_still_offline(lab).await;
+        if let Some(before_ms) = self.offline_ms.filter(|_| !self.command.probe) {
+            self.warn_if_still_offline(lab, before_ms, &reader).await;
         }
 
         let began = Instant::now();
@@ -180,44 +219,57 @@ impl Session {
 
     /// A write has succeeded although the resource was offline just before. A lab cannot tell who has
     /// started the server, so that is only a warning.
-    async fn warn_if_still_offline(&mut self, lab: &LabState) {
-        self.look_up(lab).await;
-        if self.is_offline && !std::mem::replace(&mut self.has_warned, true) {
-            let text = describe_write_while_offline(&self.command.resource);
-            lab.emit_warning(text, None);
+    async fn warn_if_still_offline(&self, lab: &LabState, before_ms: u64, writer: &Client) {
+        if self.shown.log().writer_while_offline.is_some() {
+            return;
+        }
+        let name = &self.command.resource;
+        let is_still_offline = async {
+            let after_ms = offline_ms(&lab.rest, &lab.rest.resource(name).await.ok()?).await?;
+            // The other side of a forced quorum may be running it.
+            Some(after_ms >= before_ms && !lab.rest.history().await.ok()?.has_split_brain())
+        };
+        if timeout(LOOKUP_INTERVAL, is_still_offline).await == Ok(Some(true)) {
+            self.shown.log().writer_while_offline = Some(writer.clone());
+            lab.emit_warning(describe_write_while_offline(name), None);
         }
     }
 
     /// Keeps the previous owner and properties if no node responds in time.
-    async fn look_up(&mut self, lab: &LabState) {
-        let name = &self.command.resource;
-        let resource = timeout(LOOKUP_TIMEOUT, lab.rest.resource(name).into_future()).await;
-        let resource = resource.ok().and_then(Result::ok);
-        self.is_offline =
-            resource.as_ref().is_some_and(|view| view.state == ResourceState::Offline);
-        if let Some(resource) = resource
-            && resource.owner_node != self.owner
-        {
-            self.owner = resource.owner_node;
+    async fn look_up(&mut self, lab: &LabState, is_check: bool) {
+        let mut task = self.lookup.take().unwrap_or_else(|| {
+            let known_owner = (Instant::now() < self.properties_due_at).then(|| self.owner.clone());
+            let name = self.command.resource.clone();
+            tokio::spawn(Lookup::make(
+                lab.rest.clone(),
+                name,
+                known_owner,
+                !self.disk_use.is_cleared(),
+            ))
+        });
+        let patience =
+            if is_check || self.client.is_none() { Duration::MAX } else { LOOKUP_PATIENCE };
+        let Ok(lookup) = timeout(patience, &mut task).await else {
+            self.lookup = Some(task);
+            return;
+        };
+        let lookup = lookup.unwrap_or_default();
+
+        self.offline_ms = lookup.offline_ms;
+        if let Some(owner) = lookup.owner.filter(|owner| *owner != self.owner) {
+            self.owner = owner;
             self.read_due_at = Instant::now();
-            // The role may have another address on its new owner.
             self.properties_due_at = Instant::now();
         }
-        if Instant::now() < self.properties_due_at {
-            return;
-        }
-
-        match timeout(LOOKUP_INTERVAL, client_properties(&lab.rest, name)).await {
-            Ok(Ok(found)) => {
+        match lookup.properties {
+            Some(Ok(found)) => {
                 self.properties = Ok(found);
                 self.properties_due_at = Instant::now() + LOOKUP_INTERVAL;
             }
-            Ok(Err(error)) if self.properties.is_err() => self.properties = Err(error.to_string()),
-            _ => {}
+            Some(Err(error)) if self.properties.is_err() => self.properties = Err(error),
+            Some(Err(_)) | None => {}
         }
-        if !self.disk_use.is_cleared()
-            && let Ok(Ok(disks)) = timeout(LOOKUP_TIMEOUT, client_disks(&lab.rest, name)).await
-        {
+        if let Some(disks) = lookup.disks {
             self.disks = disks;
         }
     }
@@ -226,6 +278,8 @@ impl Session {
         let mut log = self.shown.log();
         log.record(self.clock.record_time(), result.is_ok().then(|| self.owner.clone()));
         log.error = result.as_ref().err().map(ToString::to_string).or(self.read_error.clone());
+        log.is_misconfigured =
+            matches!(result, Err(ClientError::NotStored(_) | ClientError::Io(_)));
         match result {
             Ok(has_read) if has_read || self.command.probe => {
                 log.verified = log.acknowledged;
@@ -239,107 +293,4 @@ impl Session {
 
 async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> T {
     spawn_blocking(work).await.unwrap_or_else(|error| std::panic::resume_unwind(error.into_panic()))
-}
-
-/// Why a client cannot be given its environment.
-#[derive(Debug, thiserror::Error)]
-pub enum PropertiesError {
-    /// The cluster does not answer, or has no such resource.
-    #[error(transparent)]
-    Cluster(#[from] rest::Error),
-    /// Without an address, many clients would connect to a server on this computer instead.
-    #[error("the IP address that {0} depends on is not online")]
-    NoAddress(String),
-}
-
-/// The resource's private properties, and the nearest online address that it depends on.
-///
-/// # Errors
-/// The lookup fails, or the resource depends on addresses and none of them is online.
-pub async fn client_properties(
-    cluster: &rest::Client,
-    resource: &str,
-) -> Result<Properties, PropertiesError> {
-    let parameters = cluster.parameters(Kind::Resource, resource).await?;
-    let mut properties: Properties =
-        parameters.into_iter().map(|(name, property)| (name, property.value)).collect();
-
-    let mut needs_address = false;
-    for provider in providers_of(cluster, resource).await? {
-        if Class::of(&provider.resource_type) != Class::Address {
-            continue;
-        }
-
-        needs_address = true;
-        if provider.state != ResourceState::Online {
-            continue;
-        }
-        let parameters = cluster.parameters(Kind::Resource, &provider.name).await?;
-        let address = ["MappedAddress", "Address"]
-            .into_iter()
-            .find_map(|name| parameters.get(name)?.value.as_str().filter(|text| !text.is_empty()));
-        if let Some(address) = address {
-            properties.insert(ADDRESS_VARIABLE.into(), address.into());
-            return Ok(properties);
-        }
-    }
-    if needs_address {
-        return Err(PropertiesError::NoAddress(resource.to_owned()));
-    }
-    Ok(properties)
-}
-
-/// The folders of the disks that a resource depends on.
-///
-/// # Errors
-/// The lookup fails.
-pub async fn client_disks(
-    cluster: &rest::Client,
-    resource: &str,
-) -> Result<Vec<PathBuf>, rest::Error> {
-    let providers = providers_of(cluster, resource).await?;
-    let is_provider = |name: &String| providers.iter().any(|provider| provider.name == *name);
-    let mut disks = cluster.disks().await?;
-    disks.retain(|disk| disk.resource.as_ref().is_some_and(is_provider));
-    Ok(disks.into_iter().map(|disk| disk.path.into()).collect())
-}
-
-/// Tells `disk_use` whether its resource may have been offline, and returns its verdict.
-///
-/// # Errors
-/// The data has survived a failover outside the role's disks.
-pub async fn check_disk_use(
-    cluster: &rest::Client,
-    disk_use: &mut DiskUse,
-) -> Result<(), DataNotOnDisk> {
-    let Err(finding) = disk_use.verdict() else { return Ok(()) };
-    // Without an answer, it is safer to assume that it has.
-    if has_role_stopped(cluster, &finding.resource).await.unwrap_or(true) {
-        disk_use.note_offline();
-    }
-    disk_use.verdict()
-}
-
-/// Whether the history shows that a resource's role has been stopped, in whole or in part.
-async fn has_role_stopped(cluster: &rest::Client, resource: &str) -> Result<bool, rest::Error> {
-    let group = cluster.resource(resource).await?.owner_group;
-    let history = cluster.history().await?;
-    let roles = history.roles.iter().filter(|role| role.name == group);
-    let mut spans = roles.flat_map(|role| &role.spans);
-    Ok(spans.any(|span| matches!(span.state, RoleStatus::Stopping | RoleStatus::Partial)))
-}
-
-/// The resources that a resource depends on, directly or indirectly, the nearest first.
-async fn providers_of(
-    cluster: &rest::Client,
-    resource: &str,
-) -> Result<Vec<ResourceView>, rest::Error> {
-    let mut providers = Vec::new();
-    let mut names = VecDeque::from(cluster.resource(resource).await?.depends_on);
-    while let Some(name) = names.pop_front() {
-        let provider = cluster.resource(&name).await?;
-        names.extend(provider.depends_on.iter().cloned());
-        providers.push(provider);
-    }
-    Ok(providers)
 }

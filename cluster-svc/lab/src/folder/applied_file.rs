@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use wolfden_config::Document;
+use wolfden_config::{AcceptedFinding, Document};
 use wolfden_project::cluster_file::ClusterFile;
 
 use super::source_file::SourceFile;
@@ -29,6 +29,14 @@ pub(crate) fn load(directory: &Path) -> Result<Option<Document>, LabError> {
 
 pub(crate) fn save(directory: &Path, document: &Document) -> Result<(), LabError> {
     json_file::save(&directory.join(APPLIED_FILE), document)
+}
+
+/// What the file of the lab in this folder accepts.
+///
+/// # Errors
+/// One of the lab's files cannot be read.
+pub fn accepted_findings(directory: &Path) -> Result<Vec<AcceptedFinding>, LabError> {
+    Ok(load(directory)?.map(|document| document.accepted_findings).unwrap_or_default())
 }
 
 /// The secrets that files have stated to the lab in this folder. An export need not omit those.

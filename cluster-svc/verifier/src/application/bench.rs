@@ -262,12 +262,6 @@ impl<'a> Bench<'a> {
     }
 
     fn perform(&mut self, trial: Trial<'_>) -> Result<Outcome> {
-        // The bystander has no Windows process id.
-        let is_stale = trial.incident.is_some_and(|incident| incident.damage == Damage::Stale);
-        if is_stale && self.fixture.hosting.wine.is_some() {
-            return Ok(Outcome::Missed);
-        }
-
         self.is_frozen = false;
         self.harness.arm(Fault::Outside)?;
         if let Some(setting) = trial.setting

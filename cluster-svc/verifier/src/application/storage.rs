@@ -28,7 +28,9 @@ impl Bench<'_> {
         // This record gets only the write that is undone.
         let client = client.with_new_record();
         let Some(backup) = self.application.sandbox.back_up() else {
-            self.fixture.evidence.note_gap("the disk is too full to check that the data is on it");
+            self.fixture
+                .evidence
+                .note_gap("where the data is stored, because this computer's disk is too full");
             return Ok(());
         };
 

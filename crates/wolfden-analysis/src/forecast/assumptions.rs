@@ -21,6 +21,8 @@ use super::{ClusterCopy, GroupForecast};
 
 /// Faster calls are not mentioned.
 const NOTABLE_MS: u64 = 100;
+/// Shorter downtime is not broken down.
+const NOTABLE_OUTAGE_MS: u64 = 1_000;
 /// The most calls whose times are named, the slowest first.
 const MAX_NAMED_CALLS: usize = 4;
 
@@ -77,6 +79,8 @@ pub(super) fn waits(results: &[RunResult]) -> Vec<String> {
         ));
     }
 
+    sentences.extend(phases(results));
+
     let stopped = results.iter().find(|result| result.waits.has_service_stopped);
     if let Some(state) = stopped.and_then(|result| result.state_before.as_ref()) {
         sentences.push(format!(
@@ -85,6 +89,33 @@ pub(super) fn waits(results: &[RunResult]) -> Vec<String> {
         ));
     }
     sentences
+}
+
+/// Says what the downtime of the median run was spent on.
+fn phases(results: &[RunResult]) -> Option<String> {
+    let outages =
+        results.iter().filter_map(|result| Some((result, result.longest_outage.as_ref()?)));
+    let mut outages: Vec<_> = outages.collect();
+    outages.sort_by_key(|(_, outage)| outage.total_ms);
+    let (result, outage) = outages.get(outages.len() / 2)?;
+    if outage.total_ms < NOTABLE_OUTAGE_MS {
+        return None;
+    }
+
+    let [detection, arbitration, protocol, starting] = outage.phases.to_array().map(duration);
+    let mut sentence = format!(
+        "In the median run, {} is down for {}: detection {detection}, arbitration {arbitration}, \
+         Wolfden's own protocol {protocol}, starting {starting}.",
+        outage.name,
+        duration(outage.total_ms)
+    );
+    let has_witness =
+        result.state_before.as_ref().is_some_and(|state| state.quorum.witness.is_some());
+    if has_witness && outage.phases.protocol_ms >= result.waits.fence_ms + NOTABLE_OUTAGE_MS {
+        sentence += " That protocol keeps a copy of the log on the witness, which takes round trips \
+            that no arbitration algorithm needs.";
+    }
+    Some(sentence)
 }
 
 /// Describes what the simulation does not cover, and so why the real outcome may differ. `results`

@@ -34,6 +34,8 @@ pub(crate) struct RunResult {
     /// For some time no node could run anything.
     pub(super) was_interrupted: bool,
     pub(super) waits: Waits,
+    /// Of the roles that have come back, the one with the longest downtime.
+    pub(super) longest_outage: Option<GroupOutage>,
     /// What was still pending at the time limit.
     pub(crate) pending: Option<Pending>,
     /// The time from the question to the last change.
@@ -121,6 +123,7 @@ impl GroupResult {
             has_two_owners: !availability.after.also_on.is_empty(),
             first_down_ms: availability.interruptions.first().map(|first| first.start - asked_at.0),
             node: availability.to_node().cloned(),
+            ..GroupOutage::default()
         }
     }
 }
@@ -202,6 +205,7 @@ pub(crate) fn run_question(
     // Existing conditions must not look like consequences of the question.
     world.run_for(LEAD_MS);
 
+    world.measure_outages();
     let asked_at = world.now();
     let had_quorum = sweep::has_quorum(world);
     let state_before = world.newest_state().cloned();
@@ -308,12 +312,15 @@ pub(crate) fn run_question(
         .filter(|node| !quarantined.contains(node))
         .partition(|node| had_lease.contains(node));
     let cause = only_cause(&history.incidents, asked_at);
+    let measured = world.outages().groups.into_iter();
+    let returned = measured.filter(|group| group.was_online && !group.is_down);
 
     Ok(RunResult {
         had_quorum,
         has_quorum,
         was_interrupted,
         waits,
+        longest_outage: returned.max_by_key(|group| group.total_ms),
         pending,
         duration_ms,
         after: sweep::cluster_status(world),

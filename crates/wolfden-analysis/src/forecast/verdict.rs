@@ -251,7 +251,12 @@ pub fn verdict(
         verdict.kind = VerdictKind::TimingDiffered;
         verdict.title =
             format!("Placement as forecast; {} {direction}", duration(error_ms.unsigned_abs()));
-        verdict.reasons.extend(largest_start_time_error(group, conditions));
+        if let Some(stalled_ms) = incident.stalled_ms.filter(|_| error_ms > 0) {
+            verdict
+                .reasons
+                .push(format!("The lab's computer was stalled for {}.", duration(stalled_ms)));
+        }
+        verdict.reasons.extend(largest_start_time_error(group, conditions, error_ms));
     } else if kind == VerdictKind::Held && largest_miss_ms > 0 {
         verdict.title += &format!(" to within {}", duration(largest_miss_ms));
     }
@@ -420,11 +425,17 @@ fn describe_quorum(
     }
 }
 
-/// Describes the resource whose start time differed most from the forecast's assumption.
-fn largest_start_time_error(group: &GroupForecast, conditions: &Conditions) -> Option<String> {
+/// Describes the resource whose start time differed most from the forecast's assumption, in the
+/// direction of `error_ms`.
+fn largest_start_time_error(
+    group: &GroupForecast,
+    conditions: &Conditions,
+    error_ms: i64,
+) -> Option<String> {
     let times = group.start_times.iter().filter_map(|(name, assumed_ms)| {
         Some((name, *conditions.resources.get(name)?.online_ms.first()?, assumed_ms.unwrap_or(0)))
     });
+    let times = times.filter(|(_, ms, assumed_ms)| (ms > assumed_ms) == (error_ms > 0));
     let (name, ms, assumed_ms) =
         times.max_by_key(|(_, ms, assumed_ms)| ms.abs_diff(*assumed_ms))?;
     if ms.abs_diff(assumed_ms) <= TOLERANCE_MS / 2 {

@@ -241,6 +241,10 @@ fn write_section(html: &mut String, number: usize, run: &ScenarioRun, has_chart:
         }
         html.push_str("</ul>\n");
     }
+    for line in report.gaps.iter().chain(&report.describe_simulated_programs()).chain(&report.notes)
+    {
+        let _ = writeln!(html, "<p>{}</p>", escape_html(line));
+    }
 
     match (&report.history, &report.sequence) {
         (Some(history), _) => {

@@ -18,15 +18,22 @@ pub fn text(run: &ScenarioRun) -> String {
     let report = &run.report;
     let label = match report.verdict {
         Verdict::Passed => "passed",
+        Verdict::Unjudged => "NOT JUDGED",
         Verdict::Failed => "FAILED",
         Verdict::Unreadable => "UNREADABLE",
     };
-    let (script_text, expected_log) = golden::split(&run.text);
+    let (_, expected_log) = golden::split(&run.text);
     let passed_without_log = report.verdict == Verdict::Passed && expected_log.is_none();
     let suffix = match run.runner {
         RunnerKind::Real if report.verdict != Verdict::Unreadable => " (with real processes)",
         RunnerKind::Simulated | RunnerKind::Libraries if run.updated => {
             " (its expected log was written)"
+        }
+        RunnerKind::Simulated if !report.simulated_programs.is_empty() => {
+            " (programs only simulated)"
+        }
+        RunnerKind::Libraries if !report.simulated_programs.is_empty() => {
+            " (with real libraries; programs only simulated)"
         }
         RunnerKind::Simulated if passed_without_log && golden::names_a_source(&run.text) => {
             " (not updated, because it cites a source)"
@@ -40,46 +47,56 @@ pub fn text(run: &ScenarioRun) -> String {
 
     let mut text = format!("{label:<VERDICT_COLUMNS$} {}{suffix}\n", run.file);
     text.push_str(&failures(&report.failures));
+    let diff = report.diff.iter().flat_map(|diff| diff.lines());
+    for line in report.gaps.iter().map(String::as_str).chain(diff) {
+        let _ = writeln!(text, "    {line}");
+    }
+    for line in remarks(run) {
+        let _ = writeln!(text, "    {line}");
+    }
+    text
+}
+
+/// The lines that qualify a verdict.
+pub(super) fn remarks(run: &ScenarioRun) -> Vec<String> {
+    let report = &run.report;
+    let (script_text, _) = golden::split(&run.text);
+    let has_passed = report.verdict == Verdict::Passed;
+    let is_simulated = run.runner == RunnerKind::Simulated;
     let is_setup = |line: &str| {
         line.split_whitespace().next().is_some_and(|verb| verb.eq_ignore_ascii_case("setup"))
     };
-    if report.verdict == Verdict::Passed
-        && run.runner == RunnerKind::Simulated
-        && script_text.lines().any(is_setup)
-    {
-        text += "    the file's resources are only simulated; `cluster scenario run --real` runs them\n";
+
+    let mut lines = Vec::new();
+    if has_passed && is_simulated && script_text.lines().any(is_setup) {
+        let text =
+            "the file's resources are only simulated; `cluster scenario run --real` runs them";
+        lines.push(text.to_owned());
+    } else {
+        lines.extend(report.describe_simulated_programs());
     }
-    if report.verdict == Verdict::Passed
-        && let Ok(script) = parse(script_text)
-    {
+    if has_passed && let Ok(script) = parse(script_text) {
         for built_in in script.built_in_types() {
             let name = built_in.name;
             if built_in.why_simulated.is_some() {
-                let _ = writeln!(text, "    {name} is only simulated");
-            } else if run.runner == RunnerKind::Simulated {
-                let _ = writeln!(
-                    text,
-                    "    {name} is only simulated; `cluster scenario run --real` runs it"
-                );
+                lines.push(format!("{name} is only simulated"));
+            } else if is_simulated {
+                lines.push(format!(
+                    "{name} is only simulated; `cluster scenario run --real` runs it"
+                ));
             }
         }
         for step in script.steps {
             if let StepKind::Expect(Condition::Broken { invariant }) = step.kind {
-                let _ = writeln!(
-                    text,
-                    "    it breaks the invariant {invariant}, as line {} expects",
+                lines.push(format!(
+                    "it breaks the invariant {invariant}, as line {} expects",
                     step.line
-                );
+                ));
             }
         }
     }
-    for line in report.diff.iter().flat_map(|d| d.lines()) {
-        let _ = writeln!(text, "    {line}");
-    }
-    for note in &report.notes {
-        let _ = writeln!(text, "    {note}");
-    }
-    text
+    lines.extend(report.notes.iter().cloned());
+    lines
 }
 
 /// Formats failures, one per line.
@@ -95,11 +112,14 @@ pub fn failures(failures: &[Failure]) -> String {
 #[must_use]
 pub fn summary(verdicts: &[Verdict]) -> String {
     let count = |verdict| verdicts.iter().filter(|v| **v == verdict).count();
-    let unreadable = match count(Verdict::Unreadable) {
-        0 => String::new(),
-        number => format!(", {number} unreadable"),
-    };
-    format!("{} passed, {} failed{unreadable}\n", count(Verdict::Passed), count(Verdict::Failed))
+    let mut text = format!("{} passed, {} failed", count(Verdict::Passed), count(Verdict::Failed));
+    for (verdict, name) in [(Verdict::Unjudged, "not judged"), (Verdict::Unreadable, "unreadable")]
+    {
+        if count(verdict) > 0 {
+            let _ = write!(text, ", {} {name}", count(verdict));
+        }
+    }
+    text + "\n"
 }
 
 /// One object on one line: file, stage, verdict, updated, description, failures, notes,
@@ -122,6 +142,8 @@ pub fn json(run: &ScenarioRun) -> String {
         "Updated": run.updated,
         "Description": description,
         "Failures": failures,
+        "Gaps": report.gaps,
+        "SimulatedPrograms": report.simulated_programs,
         "Notes": report.notes,
         "Difference": report.diff,
         "Log": report.log,

@@ -3,6 +3,8 @@
 
 use std::fmt::Write as _;
 
+use wolfden_sim::world::outages::Phases;
+
 use super::plot::{self, Mark, Plot};
 use super::{escape_html, results_page};
 use crate::study::advice::{Answer, Conclusion};
@@ -92,9 +94,10 @@ pub fn page(summary: &Summary) -> String {
     };
 
     let mut html = format!(
-        "<p>{}</p>\n{}<div class=\"plots\">\n{}</div>\n\
+        "<p>{} {}</p>\n{}<div class=\"plots\">\n{}</div>\n\
          <section>\n<h2>Results</h2>\n<table class=\"results\">\n",
         extent(summary),
+        origin(summary),
         descriptions(summary),
         plots(summary, PLOT_WIDTH).concat()
     );
@@ -179,7 +182,8 @@ pub fn plots(summary: &Summary, width: f64) -> Vec<String> {
         plots.push(Plot { title, subtitle, is_logarithmic: true, ..plot });
     }
 
-    plots.iter().map(|plot| plot.svg(width)).collect()
+    let end = format!("<metadata>{}</metadata></svg>", origin(summary));
+    plots.iter().map(|plot| plot.svg(width).replace("</svg>", &end)).collect()
 }
 
 /// Plots the outage and the false failovers of a heartbeat study, for the best placement of the
@@ -326,7 +330,8 @@ pub fn cells(summary: &Summary) -> Vec<Vec<String>> {
         .map(|setting| setting.name.as_str())
         .chain(["runs", "group"])
         .chain(columns.iter().copied())
-        .chain(has_packet_loss.then_some(FALSE_REMOVALS_COLUMN));
+        .chain(has_packet_loss.then_some(FALSE_REMOVALS_COLUMN))
+        .chain(Phases::NAMES.into_iter().filter(|_| !summary.has_random_failures));
     let mut rows: Vec<Vec<String>> = vec![head.map(str::to_owned).collect()];
 
     for point in &summary.points {
@@ -345,10 +350,30 @@ pub fn cells(summary: &Summary) -> Vec<Vec<String>> {
             if has_packet_loss {
                 row.push(point.false_removals_per_day.map_or("-".to_owned(), format_rate));
             }
+            if !summary.has_random_failures {
+                row.extend(phase_cells(group));
+            }
             rows.push(row);
         }
     }
     rows
+}
+
+fn phase_cells(group: Option<&GroupSummary>) -> [String; 4] {
+    match group.and_then(|group| group.mean_phases) {
+        Some(phases) => phases.to_array().map(|ms| format_outage(ms as f64 / 1_000.0)),
+        None => ["-"; 4].map(str::to_owned),
+    }
+}
+
+/// What has made the runs; empty for results that do not say.
+fn origin(Summary { version, library_hash, .. }: &Summary) -> String {
+    let library =
+        library_hash.as_ref().map(|hash| format!(", with the library whose SHA-256 is {hash}"));
+    if version.is_empty() {
+        return String::new();
+    }
+    escape_html(&format!("Made by Wolfden {version}{}.", library.unwrap_or_default()))
 }
 
 fn scenario_cells(point: &PointSummary, group: Option<&GroupSummary>) -> [String; 5] {

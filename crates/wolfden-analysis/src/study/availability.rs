@@ -142,7 +142,7 @@ fn point(plan: Plan, source: Source, settings: Vec<Setting>) -> Result<Point, St
 #[derive(Clone, Debug)]
 pub(super) struct RandomFailures {
     plan: Plan,
-    source: Source,
+    pub(super) source: Source,
     /// The Markov chain that all runs follow, once it has been chosen.
     chain: Option<Chain>,
     /// The availability that the chain gives, if it can be solved.

@@ -2,6 +2,7 @@
 
 use clusreg::{VecMap, VecSet};
 use serde::Serialize;
+use wolfden_sim::world::outages::Phases;
 
 use super::statistics::{self, Estimate};
 use super::{GroupResult, Row, Setting};
@@ -17,6 +18,10 @@ pub struct Summary {
     pub runs: u64,
     /// The number of runs in the whole study.
     pub total: u64,
+    /// The version of Wolfden that made the runs.
+    pub version: String,
+    /// The SHA-256 hash of the custom witness's library, if there is one.
+    pub library_hash: Option<String>,
     /// Failures came at random, so availability is the result that matters.
     pub has_random_failures: bool,
     /// The combinations of values that have a row.
@@ -52,6 +57,8 @@ pub struct GroupSummary {
     pub name: String,
     /// `None` if the group never recovers in some run.
     pub mean_s: Option<Estimate>,
+    /// The mean of each phase, rounded to milliseconds; `None` whenever the mean is.
+    pub mean_phases: Option<Phases>,
     pub median_s: f64,
     pub max_s: f64,
     /// 95 % of the runs lie between these.
@@ -74,6 +81,8 @@ impl Summary {
         Summary {
             runs: rows.len() as u64,
             total: rows.first().map_or(0, |row| row.total),
+            version: rows.first().map(|row| row.version.clone()).unwrap_or_default(),
+            library_hash: rows.iter().find_map(|row| row.library_hash.clone()),
             has_random_failures: rows.iter().any(|row| row.transitions.is_some()),
             points: sorted.chunk_by(|a, b| a.point == b.point).map(summarize_point).collect(),
         }
@@ -152,6 +161,7 @@ fn summarize_group(name: &str, results: &[(&Row, &GroupResult)]) -> GroupSummary
     GroupSummary {
         name: name.to_owned(),
         mean_s: (never_recovered_runs == 0).then(|| statistics::mean(&outages_s)),
+        mean_phases: mean_phases(results),
         median_s: percentile(0.5),
         max_s: percentile(1.0),
         range_s: (percentile(0.025), percentile(0.975)),
@@ -160,6 +170,16 @@ fn summarize_group(name: &str, results: &[(&Row, &GroupResult)]) -> GroupSummary
         downtime_minutes_per_year: unavailability
             .map(|estimate| estimate.map(|share| share * MINUTES_PER_YEAR)),
     }
+}
+
+fn mean_phases(results: &[(&Row, &GroupResult)]) -> Option<Phases> {
+    let mut sums = [0; 4];
+    for (_, group) in results {
+        let phases = group.outage_ms.and(group.phases)?.to_array();
+        sums = std::array::from_fn(|index| sums[index] + phases[index]);
+    }
+    let count = results.len() as u64;
+    Some(Phases::from_array(sums.map(|sum| (sum + count / 2) / count)))
 }
 
 /// The long-run share of the time in which a group is unavailable; `None` unless failures came at

@@ -128,9 +128,8 @@ impl Template {
                 script.steps.extend(rest);
 
                 if let Some(loader) = &self.loaders.witness {
-                    script.load_witness(loader).map_err(|failure| StudyError::Scenario {
-                        settings,
-                        message: failure.to_string(),
+                    script.load_or_replace_witness(loader).map_err(|failure| {
+                        StudyError::Scenario { settings, message: failure.to_string() }
                     })?;
                 }
                 Ok(Source::Script(Box::new(script)))

@@ -1,7 +1,7 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<testsuites name="cluster scenario run" tests="3" failures="1" errors="1">
-  <testsuite name="scenarios" tests="3" failures="1" errors="1">
-    <testcase name="small" classname="scenarios" file="stories/small.scenario">
+<testsuites name="cluster scenario run" tests="3" failures="1" errors="1" skipped="0" time="3.750">
+  <testsuite name="scenarios" tests="3" failures="1" errors="1" skipped="0" time="3.750">
+    <testcase name="stories/small" classname="scenarios" file="stories/small.scenario" time="1.250">
       <failure message="line 10: expect App Failed: App is Online on n2">line 10: expect App Failed: App is Online on n2
 line 11: the log differs from the expected log; if that is intended, or comes from an upgrade, record it with `cluster scenario run --update`
   +0.000    &gt; kill n1
@@ -43,9 +43,9 @@ line 11: the log differs from the expected log; if that is intended, or comes fr
 +1.232    &gt; move &quot;&lt;Web&gt; &amp; Co&quot; to n1 from n2
 +1.235    &lt; refused with 5005: Node &apos;n1&apos; is not up.</system-out>
     </testcase>
-    <testcase name="good" classname="scenarios" file="good.scenario">
+    <testcase name="good" classname="scenarios" file="good.scenario" time="1.250">
     </testcase>
-    <testcase name="b�d" classname="scenarios" file="b�d.scenario">
+    <testcase name="b�d" classname="scenarios" file="b�d.scenario" time="1.250">
       <error message="line 2, column 1: &apos;jump&apos; is neither a keyword nor a resource; common keywords are kill, cut, drain, move and fail">line 2, column 1: &apos;jump&apos; is neither a keyword nor a resource; common keywords are kill, cut, drain, move and fail</error>
     </testcase>
   </testsuite>

@@ -156,6 +156,11 @@ impl Client {
         self.get(&["history"])
     }
 
+    /// The history of each resource in a role.
+    pub fn resource_lanes(&self, role: &str) -> Call<Vec<wolfden_history::ResourceLane>> {
+        self.get(&["history", "roles", role])
+    }
+
     /// The cluster log of a node, or its last `tail` lines.
     pub fn log(&self, node: &str, tail: Option<u32>) -> Call<String> {
         self.get_text(&["log"]).query("node", node).optional_query("tail", tail)

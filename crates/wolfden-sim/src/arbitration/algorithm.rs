@@ -127,6 +127,8 @@ pub struct Algorithm {
     pub arbitration_timeout_s: u32,
     /// The file, as a scenario names it; `None` for a type that is linked in.
     pub library: Option<String>,
+    /// The SHA-256 hash of that file, if the loader has computed it.
+    pub library_hash: Option<String>,
     /// By name, as text. Lists are separated by commas.
     pub properties: BTreeMap<String, String>,
 }
@@ -147,6 +149,7 @@ impl Algorithm {
             witness_kind: Witness::FileShare,
             arbitration_timeout_s: 0,
             library,
+            library_hash: None,
             properties: BTreeMap::new(),
         };
 
@@ -195,6 +198,7 @@ impl Algorithm {
             witness_kind: Witness::FileShare,
             arbitration_timeout_s: 0,
             library: Some(library),
+            library_hash: None,
             properties: BTreeMap::new(),
         }
     }
@@ -242,6 +246,7 @@ impl Eq for Algorithm {}
 
 impl std::fmt::Debug for Algorithm {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "{} {:?}", self.type_name, self.properties)
+        // A study's ID includes this text.
+        write!(f, "{} {:?} {:?}", self.type_name, self.properties, self.library_hash)
     }
 }

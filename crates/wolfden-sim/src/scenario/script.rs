@@ -196,6 +196,8 @@ pub enum WitnessMode {
     Trusted,
     /// There is no cluster. The script calls the entry points.
     ByHand,
+    /// Its library cannot run in virtual time, so a file share witness takes its place.
+    Replaced,
 }
 
 /// The longest interval of a disk, and the longest delay of a share (reference 07.5).
@@ -284,6 +286,12 @@ impl Script {
         })
     }
 
+    /// Whether the script's cluster comes from a `setup` line.
+    #[must_use]
+    pub fn has_file(&self) -> bool {
+        self.steps.iter().any(|step| matches!(step.kind, StepKind::Setup(Setup::File { .. })))
+    }
+
     /// Whether the script has no cluster, and only calls the entry points of a custom witness.
     #[must_use]
     pub fn is_by_hand(&self) -> bool {
@@ -306,6 +314,22 @@ impl Script {
             }
         }
         Ok(())
+    }
+
+    /// Like [`Script::load_witness`], but replaces a witness that cannot run in virtual time.
+    ///
+    /// # Errors
+    /// Any other error of [`CustomWitness::load`].
+    pub fn load_or_replace_witness(&mut self, loader: &Loader) -> Result<(), Failure> {
+        if let Some(witness) = self.custom_witness_mut()
+            && witness.mode == WitnessMode::Fenced
+            && let Err(arbitration::Error::NotSimulated) =
+                loader(&witness.type_name, witness.library.as_deref())
+        {
+            witness.mode = WitnessMode::Replaced;
+            return Ok(());
+        }
+        self.load_witness(loader)
     }
 
     /// Drops the steps after `begin`.

@@ -118,7 +118,9 @@ impl Runner for SimRunner {
                 self.create_resource(name, type_name.as_deref(), group, depends, possible, values)
             }
             Setup::CustomWitness(witness) => self.create_custom_witness(witness),
-            Setup::Device { name, kind, interval } => self.create_device(name, *kind, *interval),
+            Setup::Device { name, kind, interval } => {
+                self.create_device(name, *kind, *interval).map(drop)
+            }
         }
     }
 
@@ -226,7 +228,7 @@ impl Runner for SimRunner {
                 };
             }
             if self.world()?.now() >= limit
-                && let Err(actual) = self.evaluate(condition)
+                && let Err(actual) = self.evaluate_awaited(condition)
             {
                 return Err(SimError::Timeout { timeout, actual });
             }
@@ -618,7 +620,7 @@ impl SimRunner {
         name: &str,
         kind: Witness,
         interval: Option<Millis>,
-    ) -> Result<(), SimError> {
+    ) -> Result<wolfden_api::Guid, SimError> {
         let span = interval.unwrap_or(default_device_interval(kind, self.timing));
         let (type_name, timing) = match kind {
             Witness::Disk => (SIMULATED_DISK, ArbitrationTiming::disk(span.0)),
@@ -657,7 +659,7 @@ impl SimRunner {
             None,
         )?;
         let online = Condition::State { name, state: "Online".to_owned(), on: None };
-        self.wait(&online, SETUP_TIMEOUT)
+        self.wait(&online, SETUP_TIMEOUT).map(|()| id)
     }
 
     /// Registers a built-in type as a simulated one, unless the cluster has it already. Returns

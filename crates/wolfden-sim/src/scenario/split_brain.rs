@@ -84,14 +84,25 @@ impl SplitBrain {
         group: Option<&str>,
         limit: Option<Length>,
     ) -> Result<(), SplitBrainMismatch> {
-        let length = self.length(now, group).ok_or(SplitBrainMismatch::Never)?;
-        let holds = match limit {
-            None => true,
-            Some(Length::Above(limit)) => length > limit,
-            Some(Length::Below(limit)) => length < limit,
-        };
-        if holds { Ok(()) } else { Err(SplitBrainMismatch::Lasted(length)) }
+        check_length(self.length(now, group), limit)
     }
+}
+
+/// Like [`SplitBrain::check`], for a `length` that was measured elsewhere.
+///
+/// # Errors
+/// If there has been no split brain, or its length is outside the limit.
+pub fn check_length(
+    length: Option<Millis>,
+    limit: Option<Length>,
+) -> Result<(), SplitBrainMismatch> {
+    let length = length.ok_or(SplitBrainMismatch::Never)?;
+    let holds = match limit {
+        None => true,
+        Some(Length::Above(limit)) => length > limit,
+        Some(Length::Below(limit)) => length < limit,
+    };
+    if holds { Ok(()) } else { Err(SplitBrainMismatch::Lasted(length)) }
 }
 
 /// Why a condition on split brain does not hold.

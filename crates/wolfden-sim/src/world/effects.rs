@@ -189,7 +189,7 @@ impl World {
             Effect::Rejoin { lineage } => self.rejoin(id, lineage),
             Effect::Notice(notice) => {
                 assert!(notice.is_well_formed(), "{notice:?}");
-                self.count_false_removal(&notice);
+                self.count_removal(id, &notice);
                 self.emit_notice(id, notice);
             }
             // Simulated nodes have no cluster.log.

@@ -1,19 +1,24 @@
 //! Downtime: the time in which a client could not use a group. Scenarios and studies use this
 //! measure, because recording a history of simulated months would take too long. Forecasts and
-//! validation read the history instead.
+//! validation read the history instead, and storms check that the two agree.
 //!
 //! It is taken from what runs on the machines, not from the cluster's state, which keeps showing a
-//! dead node's groups as online until that node is declared down. A group is available while its
-//! top-level resources are online and not stopping, on a machine that is not frozen and has a
-//! client network. Top-level resources that were offline beside an online one when the measurement
-//! began do not count.
+//! dead node's groups as online until that node is declared down. Clients *rely on* a resource that
+//! has been online as a top-level resource, and wanted ever since. A group is available on a machine
+//! that has a client network, and serves all of those resources, and at least one that is relied on
+//! or top-level.
 
-use clusreg::VecSet;
+mod phases;
+mod removals;
+
 use serde::Serialize;
-use wolfden_api::{Guid, Millis, Time};
-use wolfden_engine::state::{ClusterState, Group};
-use wolfden_engine::{Change, Notice, NoticePosition, Subject};
+use wolfden_api::{Guid, Millis, NodeId, Time};
+use wolfden_engine::Notice;
+use wolfden_engine::state::ClusterState;
 
+pub use self::phases::Phases;
+use self::phases::{Phase, Progress};
+use self::removals::Removals;
 use super::World;
 use crate::machine::Machine;
 use crate::scenario::CORE_GROUPS;
@@ -56,6 +61,12 @@ pub struct GroupOutage {
     pub first_down_ms: Option<u64>,
     /// The node on which it is available now.
     pub node: Option<String>,
+    /// What `total_ms` was spent on.
+    #[serde(skip)]
+    pub phases: Phases,
+    /// It had no resources when the measurement began, and is measured since it first served.
+    #[serde(skip)]
+    pub is_new: bool,
 }
 
 /// A measurement in progress.
@@ -66,46 +77,60 @@ pub(super) struct OutageMeter {
     counted_until: Time,
     /// [`super::Output::running_version`] when the groups were last observed.
     seen_version: u64,
+    /// The position of the state from which the groups' resources were taken.
+    seen_position: Option<(wolfden_engine::Lineage, u64)>,
+    /// `None` unless a group was down.
+    seen_progress: Option<Progress>,
     duration_ms: u64,
-    /// The removals counted so far. Every node reports a removal, and reports it again when it
-    /// replays its log.
-    removals: VecSet<NoticePosition>,
-    false_removals: u64,
-    partition_removals: u64,
+    removals: Removals,
+    /// By id.
     groups: Vec<MeasuredGroup>,
 }
 
 #[derive(Clone, Debug)]
 struct MeasuredGroup {
     id: Guid,
-    /// The resources that must be online. Never empty.
-    resources: Vec<Guid>,
+    resources: Vec<MeasuredResource>,
+    /// It had resources when the measurement began, or has served since.
+    is_measured: bool,
     /// The length of the outage in progress.
     current_ms: u64,
+    /// The phase of the outage in progress.
+    phase: Phase,
     outage: GroupOutage,
 }
 
+#[derive(Clone, Debug)]
+struct MeasuredResource {
+    id: Guid,
+    is_top_level: bool,
+    is_wanted: bool,
+    is_relied_on: bool,
+}
+
 impl World {
-    /// Starts to measure outages, from zero, for the groups that the cluster has now.
+    /// Starts to measure outages, from zero.
     pub fn measure_outages(&mut self) {
-        let mut groups: Vec<MeasuredGroup> = self.newest_state().map_or_else(Vec::new, |state| {
-            state
-                .groups
-                .values()
-                .filter_map(|group| MeasuredGroup::new(self, state, group))
-                .collect()
-        });
-        groups.sort_by(|a, b| a.outage.name.cmp(&b.outage.name));
-        self.recorders.outage_meter = Some(OutageMeter {
+        let mut meter = OutageMeter {
             started_at: self.now,
             counted_until: self.now,
             seen_version: self.output.running_version,
+            seen_position: None,
+            seen_progress: None,
             duration_ms: 0,
-            removals: VecSet::new(),
-            false_removals: 0,
-            partition_removals: 0,
-            groups,
-        });
+            removals: Removals::default(),
+            groups: Vec::new(),
+        };
+        meter.update(self);
+        for group in meter.groups.iter_mut().filter(|group| !group.resources.is_empty()) {
+            group.is_measured = true;
+            group.outage.is_new = false;
+            let is_online = |id| self.machines.values().any(|machine| machine.serves(id));
+            let mut top_level = group.resources.iter().filter(|resource| resource.is_top_level);
+            group.outage.was_online = top_level.any(|resource| is_online(resource.id));
+        }
+        meter.update(self);
+        self.recorders.outage_meter = Some(meter);
     }
 
     /// The outages up to now, without the core groups; empty before [`World::measure_outages`].
@@ -115,16 +140,10 @@ impl World {
             return Outages::default();
         };
         meter.update(self);
-        for measured in &mut meter.groups {
-            if let Some(group) =
-                self.newest_state().and_then(|state| state.groups.get(&measured.id))
-            {
-                measured.outage.name.clone_from(&group.config.name);
-            }
-        }
 
-        let mut groups: Vec<GroupOutage> =
-            meter.groups.into_iter().map(|group| group.outage).collect();
+        let measured = meter.groups.into_iter().filter(|group| group.is_measured);
+        let mut groups: Vec<GroupOutage> = measured.map(|group| group.outage).collect();
+        groups.sort_by(|a, b| a.name.cmp(&b.name));
         groups.retain(|outage| {
             match self.newest_state().and_then(|state| state.find_group(&outage.name)) {
                 Some(group) => !group.is_core() && !group.is_available_storage(),
@@ -133,8 +152,8 @@ impl World {
         });
         Outages {
             duration_ms: meter.duration_ms,
-            false_removals: meter.false_removals,
-            partition_removals: meter.partition_removals,
+            false_removals: meter.removals.connected,
+            partition_removals: meter.removals.partitioned,
             groups,
         }
     }
@@ -146,14 +165,15 @@ impl World {
         meter.update(self);
 
         meter.duration_ms = 0;
-        meter.false_removals = 0;
-        meter.partition_removals = 0;
+        meter.removals.connected = 0;
+        meter.removals.partitioned = 0;
         for MeasuredGroup { current_ms, outage, .. } in &mut meter.groups {
             *current_ms = 0;
             outage.total_ms = 0;
             outage.longest_ms = 0;
             outage.count = 0;
             outage.two_owners_ms = 0;
+            outage.phases = Phases::default();
         }
         self.recorders.outage_meter = Some(meter);
     }
@@ -166,53 +186,80 @@ impl World {
         self.recorders.outage_meter = Some(meter);
     }
 
-    /// Looks at the groups again if anything has started or stopped. Called before the clock moves.
+    /// Looks at the groups again if anything has changed for them. Called before the clock moves.
     pub(super) fn update_outages(&mut self) {
-        let version = self.output.running_version;
-        if let Some(mut meter) =
-            self.recorders.outage_meter.take_if(|meter| meter.seen_version != version)
-        {
+        let is_outdated =
+            self.recorders.outage_meter.as_ref().is_some_and(|meter| meter.is_outdated(self));
+        if let Some(mut meter) = self.recorders.outage_meter.take_if(|_| is_outdated) {
             meter.update(self);
             self.recorders.outage_meter = Some(meter);
         }
     }
 
-    /// Counts a notice if it reports the removal of a node whose service has been running all
-    /// along.
-    pub(super) fn count_false_removal(&mut self, notice: &Notice) {
-        let Some(Change::Member(false)) = &notice.change else { return };
-        let Some(Subject::Node(name)) = &notice.subject else { return };
-        let Some(position) = notice.position else { return };
-
-        let removed = self.newest_state().and_then(|state| state.find_node(name));
-        let is_running = removed.is_some_and(|node| {
-            self.machines
-                .get(&node.id)
-                .is_some_and(|m| m.is_responsive() && m.incarnation == node.incarnation)
-        });
-
-        let is_connected = self.is_fully_connected();
-        if let Some(meter) = &mut self.recorders.outage_meter
-            && notice.at >= meter.started_at
-            && meter.removals.insert(position)
-            && is_running
-        {
-            if is_connected {
-                meter.false_removals += 1;
-            } else {
-                meter.partition_removals += 1;
+    /// Counts a notice of `reporter` if it is about the removal of a node that is running.
+    pub(super) fn count_removal(&mut self, reporter: NodeId, notice: &Notice) {
+        if let Some(mut meter) = self.recorders.outage_meter.take() {
+            // A node reports old entries again when it replays its log.
+            if notice.position.is_none() || notice.at >= meter.started_at {
+                meter.removals.observe(self, reporter, notice);
             }
+            self.recorders.outage_meter = Some(meter);
         }
+    }
+
+    /// The newest state with its position.
+    fn measured_state(&self) -> Option<((wolfden_engine::Lineage, u64), &ClusterState)> {
+        let states = self.machines.values().filter_map(|machine| {
+            let state = self.state_of(machine.id)?;
+            Some(((machine.lineage, state.applied), state))
+        });
+        states.max_by_key(|(position, _)| *position)
     }
 }
 
 impl OutageMeter {
+    fn is_outdated(&self, world: &World) -> bool {
+        let is_noticed = |group: &MeasuredGroup| {
+            group.is_down()
+                && group.phase == Phase::Detection
+                && !phases::is_unnoticed(world, group.id)
+        };
+        self.seen_version != world.output.running_version
+            || world.measured_state().map(|(position, _)| position) > self.seen_position
+            || self.seen_progress.is_some_and(|seen| {
+                seen != Progress::of(world) || self.groups.iter().any(is_noticed)
+            })
+    }
+
     fn update(&mut self, world: &World) {
         self.count(world.now.since(self.counted_until));
         self.counted_until = world.now;
         self.seen_version = world.output.running_version;
+        if let Some((position, state)) = world.measured_state()
+            && Some(position) > self.seen_position
+        {
+            self.seen_position = Some(position);
+            self.follow_configuration(state);
+        }
+
+        self.seen_progress = None;
         for group in &mut self.groups {
             group.observe(world);
+            if group.is_down() {
+                let progress = *self.seen_progress.get_or_insert_with(|| Progress::of(world));
+                group.phase = Phase::of(world, progress, group.id);
+            }
+        }
+    }
+
+    fn follow_configuration(&mut self, state: &ClusterState) {
+        for id in state.groups.keys() {
+            if let Err(index) = self.groups.binary_search_by_key(id, |group| group.id) {
+                self.groups.insert(index, MeasuredGroup::new(*id));
+            }
+        }
+        for group in &mut self.groups {
+            group.follow_configuration(state);
         }
     }
 
@@ -224,7 +271,8 @@ impl OutageMeter {
 
         let elapsed_ms = self.duration_ms;
         self.duration_ms += span_ms;
-        for MeasuredGroup { current_ms, outage, .. } in &mut self.groups {
+        let measured = self.groups.iter_mut().filter(|group| group.is_measured);
+        for MeasuredGroup { current_ms, phase, outage, .. } in measured {
             if outage.has_two_owners {
                 outage.two_owners_ms += span_ms;
             }
@@ -234,6 +282,7 @@ impl OutageMeter {
                     outage.count += 1;
                 }
                 outage.total_ms += span_ms;
+                outage.phases.add(*phase, span_ms);
                 *current_ms += span_ms;
                 outage.longest_ms = outage.longest_ms.max(*current_ms);
             } else {
@@ -244,41 +293,50 @@ impl OutageMeter {
 }
 
 impl MeasuredGroup {
-    /// `None`: the group has no resources.
-    fn new(world: &World, state: &ClusterState, group: &Group) -> Option<MeasuredGroup> {
-        let mut resources: Vec<Guid> =
-            state.top_level_resources(group.id).map(|resource| resource.id).collect();
-        if resources.is_empty() {
-            return None;
+    fn new(id: Guid) -> MeasuredGroup {
+        MeasuredGroup {
+            id,
+            resources: Vec::new(),
+            is_measured: false,
+            current_ms: 0,
+            phase: Phase::Starting,
+            outage: GroupOutage { is_new: true, ..GroupOutage::default() },
         }
+    }
 
-        let is_online_somewhere =
-            |id: &Guid| world.machines.values().any(|machine| is_online(machine, id));
-        let was_online = resources.iter().any(is_online_somewhere);
-        if was_online {
-            resources.retain(is_online_somewhere);
+    fn is_down(&self) -> bool {
+        self.is_measured && self.outage.is_down
+    }
+
+    fn follow_configuration(&mut self, state: &ClusterState) {
+        let before = std::mem::take(&mut self.resources);
+        let Some(group) = state.groups.get(&self.id) else { return };
+        self.outage.name.clone_from(&group.config.name);
+        for (resource, is_top_level) in state.with_top_level(self.id) {
+            let id = resource.id;
+            let is_wanted = state.is_wanted_now(resource) && !group.deleting;
+            let is_relied_on =
+                is_wanted && before.iter().any(|known| known.id == id && known.is_relied_on);
+            self.resources.push(MeasuredResource { id, is_top_level, is_wanted, is_relied_on });
         }
-
-        let outage =
-            GroupOutage { name: group.config.name.clone(), was_online, ..GroupOutage::default() };
-        let mut measured = MeasuredGroup { id: group.id, resources, current_ms: 0, outage };
-        measured.observe(world);
-        Some(measured)
     }
 
     fn observe(&mut self, world: &World) {
+        for resource in self.resources.iter_mut().filter(|resource| !resource.is_relied_on) {
+            resource.is_relied_on = resource.is_top_level
+                && resource.is_wanted
+                && world.machines.values().any(|machine| machine.serves(resource.id));
+        }
+
         let mut owners = 0;
         self.outage.node = None;
         for machine in world.machines.values() {
-            let runs_here = self
-                .resources
-                .iter()
-                .any(|id| machine.instances.get(id).is_some_and(|instance| instance.is_running));
-            if runs_here {
+            let is_running = |resource: &MeasuredResource| {
+                machine.instances.get(&resource.id).is_some_and(|instance| instance.is_running)
+            };
+            if self.counted().any(is_running) {
                 owners += 1;
-                let is_reachable =
-                    !machine.is_suspended && !world.is_cut_off_from_clients(machine.id);
-                if is_reachable && self.resources.iter().all(|id| is_online(machine, id)) {
+                if self.is_served_by(machine) && !world.is_cut_off_from_clients(machine.id) {
                     self.outage.node = Some(machine.name.clone());
                 }
             }
@@ -286,12 +344,17 @@ impl MeasuredGroup {
 
         self.outage.has_two_owners = owners > 1;
         self.outage.is_down = self.outage.node.is_none();
+        self.is_measured |= !self.outage.is_down;
     }
-}
 
-fn is_online(machine: &Machine, resource: &Guid) -> bool {
-    machine
-        .instances
-        .get(resource)
-        .is_some_and(|instance| instance.is_running && instance.is_online && !instance.is_stopping)
+    fn counted(&self) -> impl Iterator<Item = &MeasuredResource> {
+        self.resources.iter().filter(|resource| resource.is_top_level || resource.is_relied_on)
+    }
+
+    fn is_served_by(&self, machine: &Machine) -> bool {
+        let serves = |resource: &MeasuredResource| {
+            machine.serves(resource.id) && machine.instances[&resource.id].is_running
+        };
+        self.counted().any(serves) && self.counted().filter(|item| item.is_relied_on).all(serves)
+    }
 }

@@ -26,12 +26,12 @@ struct Options {
 }
 
 const EXIT_CODES: &str = "Exit codes: 0 if every scenario passed, 1 if any failed, 2 if the \
-    command line or a file is invalid.";
+    command line or a file is invalid, 125 if none failed but one could not be judged.";
 
 fn main() -> ExitCode {
     let options = Options::parse();
 
-    let mut code = ExitCode::SUCCESS;
+    let mut worst = Verdict::Passed;
     for file in &options.scenarios {
         let text = match std::fs::read_to_string(file) {
             Ok(text) => text,
@@ -47,10 +47,13 @@ fn main() -> ExitCode {
         let mut notes = setup_warnings(file, &text);
         for seed in options.libraries.storm_seeds() {
             let report = run_file(&options, &scenario, file, &text, seed);
-            notes.retain(|note| !report.notes.contains(note));
-            notes.extend(report.notes);
-            if report.verdict != Verdict::Passed {
-                code = ExitCode::FAILURE;
+            let lines =
+                [Vec::from_iter(report.describe_simulated_programs()), report.notes].concat();
+            notes.retain(|note| !lines.contains(note));
+            notes.extend(lines);
+            // A scenario with a mistake in it counts as failed.
+            worst = worst.max(report.verdict.min(Verdict::Failed));
+            if report.verdict >= Verdict::Failed {
                 break;
             }
         }
@@ -58,7 +61,7 @@ fn main() -> ExitCode {
             println!("        {note}");
         }
     }
-    code
+    ExitCode::from(worst.exit_code())
 }
 
 /// Runs a scenario, and prints the outcome.
@@ -77,9 +80,15 @@ fn run_file(
         file.display(),
         storm_seed.map(|seed| format!(" --seed {seed}")).unwrap_or_default()
     );
-    let has_passed = report.verdict == Verdict::Passed;
-    if has_passed {
-        println!("ok      {name} ({} ms)", started_at.elapsed().as_millis());
+    let has_failed = report.verdict >= Verdict::Failed;
+    if report.verdict == Verdict::Passed {
+        let simulated =
+            if report.simulated_programs.is_empty() { "" } else { "; programs only simulated" };
+        println!("ok      {name} ({} ms{simulated})", started_at.elapsed().as_millis());
+    } else if !has_failed {
+        for gap in &report.gaps {
+            println!("NOT JUDGED  {name}: {gap}");
+        }
     } else {
         for failure in &report.failures {
             println!("FAILED  {name}, {failure}");
@@ -87,7 +96,7 @@ fn run_file(
         println!("{}\nWhat happened:", report.diff.as_deref().unwrap_or_default());
     }
 
-    if options.print_log || !has_passed {
+    if options.print_log || has_failed {
         for line in &report.log {
             println!("{line}");
         }

@@ -6,8 +6,8 @@ use anyhow::{Result, anyhow, bail};
 use stand_in::behaviour;
 use wolfden_engine::state::InterfaceState;
 use wolfden_node::monitors::MONITOR_OUTPUT_PREFIX;
-use wolfden_sim::scenario::Mismatch;
 use wolfden_sim::scenario::script::Condition;
+use wolfden_sim::scenario::{Mismatch, split_brain};
 use wolfden_view::ChangeView;
 use wolfden_view::QuorumView;
 use wolfden_view::operational_log::{self, CurrentResource};
@@ -26,13 +26,25 @@ impl ScenarioCluster {
     pub(super) async fn wait(&self, condition: &Condition, timeout: Duration) -> Result<()> {
         let started = self.lab_time();
         loop {
-            let result = self.check_condition(condition).await;
+            let result = self.check_awaited(condition).await;
             self.check_setup().await?;
             let Err(actual) = result else { return Ok(()) };
             if self.lab_time() - started >= timeout {
                 bail!("not within {} ms; {}", timeout.as_millis(), error_text(&actual));
             }
             tokio::time::sleep(POLL_INTERVAL).await;
+        }
+    }
+
+    /// Like [`ScenarioCluster::check_condition`], but `Online` must be true, and not only believed.
+    async fn check_awaited(&self, condition: &Condition) -> Result<()> {
+        match condition {
+            Condition::State { name, state, on } if state == "Online" => {
+                let objects = self.fetch_objects().await?;
+                check_state(&objects, name, state, on.as_deref())?;
+                self.check_really_online(&objects, name).await
+            }
+            _ => self.check_condition(condition).await,
         }
     }
 
@@ -200,10 +212,12 @@ impl ScenarioCluster {
             Condition::Outage { .. } => bail!(NO_OUTAGES),
             Condition::SplitBrain { group, length } => {
                 let now = self.clock.now();
-                let result = self
-                    .listener
-                    .with_transcript(|log| log.split_brain().check(now, group.as_deref(), *length));
-                Ok(result.map_err(Mismatch::from)?)
+                let group = group.as_deref();
+                // The locks of stand-ins also show what has outlived its node's service.
+                let locked =
+                    self.listener.with_transcript(|log| log.split_brain().length(now, group));
+                let longest = locked.max(self.split_brain_length(group).await?);
+                Ok(split_brain::check_length(longest, *length).map_err(Mismatch::from)?)
             }
             Condition::Write(wanted) => {
                 let outcome = self.last_write.ok_or(Mismatch::NoWrite)?;

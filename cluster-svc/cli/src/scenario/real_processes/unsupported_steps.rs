@@ -21,19 +21,19 @@ const RESOURCE_EVENTS: &[u32] = &[
 ];
 
 const NO_WITNESS_FAULTS: &str = "a lab cannot inject this fault into a custom witness; use \
-    'freeze', or run the scenario without --real";
+    'freeze', or run the scenario with --simulate";
 pub(super) const NO_CLOCK: &str =
-    "real processes use this computer's clock; run the scenario in virtual time (without --real)";
+    "real processes use this computer's clock; run the scenario with --simulate";
 pub(super) const NO_OUTAGES: &str =
-    "outages are measured in virtual time only; run the scenario without --real";
-const ONLY_WITNESS_HAS_SITE: &str = "in a lab, only the witness can be at a site; run the scenario in \
-    virtual time (without --real)";
+    "outages are measured in virtual time only; run the scenario with --simulate";
+const ONLY_WITNESS_HAS_SITE: &str =
+    "in a lab, only the witness can be at a site; run the scenario with --simulate";
 const NO_STAND_IN: &str = "with real processes, this step works only for resources without a type; \
-    use 'fail' and the states of resources, or run the scenario without --real";
+    use 'fail' and the states of resources, or run the scenario with --simulate";
 const NO_LIBRARIES: &str = "with real processes, a custom type must come from the file of a 'setup' line; run the \
-    scenario without --real";
+    scenario with --simulate";
 pub(super) const NO_FILES: &str =
-    "files are checked in virtual time only; run the scenario without --real";
+    "files are checked in virtual time only; run the scenario with --simulate";
 
 /// The steps that cannot be run with real processes, each with the reason.
 pub(crate) fn find(script: &Script) -> Vec<Failure> {
@@ -128,8 +128,7 @@ fn can_be_logged(id: u32, script: &Script) -> bool {
 fn unsupported_reason(kind: &StepKind) -> Option<String> {
     let too_long = |span: Millis| {
         let text = format!(
-            "this step exceeds the real-time limit of {} min; run the scenario in virtual time \
-             (without --real)",
+            "this step exceeds the real-time limit of {} min; run the scenario with --simulate",
             MAX_WAIT.0 / 60_000
         );
         (span > MAX_WAIT).then_some(text)
@@ -151,8 +150,7 @@ fn unsupported_reason(kind: &StepKind) -> Option<String> {
         | StepKind::ExpectNot(Condition::Outage { .. }) => Some(NO_OUTAGES.into()),
         StepKind::Setup(Setup::CustomWitness(witness)) if witness.mode == WitnessMode::Trusted => {
             Some(
-                "a lab always fences its witness; remove 'trusted', or run the scenario without \
-                 --real"
+                "a lab always fences its witness; remove 'trusted', or run the scenario with --simulate"
                     .into(),
             )
         }
@@ -175,8 +173,7 @@ fn unsupported_reason(kind: &StepKind) -> Option<String> {
                 ..
             },
         )) => Some(
-            "only the simulator supports this fault; run the scenario in virtual time (without \
-             --real)"
+            "only the simulator supports this fault; run the scenario with --simulate"
                 .into(),
         ),
         StepKind::Advance(Moment::At(span) | Moment::After(span)) => too_long(*span),

@@ -2,7 +2,7 @@
 
 use wolfden_api::{Guid, NodeId};
 use wolfden_engine::Notice;
-use wolfden_engine::state::{ClusterState, NodeState};
+use wolfden_engine::state::{ClusterState, NodeState, ResourceState};
 use wolfden_view::operational_log::{self, CurrentResource};
 
 use super::SimRunner;
@@ -17,7 +17,18 @@ impl SimRunner {
         match (condition, &self.world, &self.last_wait) {
             (Condition::Settled, Some(world), _) => world.is_settled(),
             (Condition::Finished, Some(world), Some(wait)) => !world.is_pending(wait),
-            _ => self.evaluate(condition).is_ok(),
+            _ => self.evaluate_awaited(condition).is_ok(),
+        }
+    }
+
+    /// Like [`SimRunner::evaluate`], but `Online` must be true, and not only believed.
+    pub(super) fn evaluate_awaited(&self, condition: &Condition) -> Result<(), Mismatch> {
+        self.evaluate(condition)?;
+        match (condition, &self.world) {
+            (Condition::State { name, state, .. }, Some(world)) if state == "Online" => {
+                check_really_online(world, name)
+            }
+            _ => Ok(()),
         }
     }
 
@@ -217,6 +228,25 @@ fn check_state(
     });
     let failures = failures.collect();
     Err(Mismatch::ObjectState { name: name.to_owned(), state: actual.to_owned(), owner, failures })
+}
+
+/// Checks that the owner of a group or a resource runs what the cluster shows as online.
+fn check_really_online(world: &World, name: &str) -> Result<(), Mismatch> {
+    let state = quorate_state(world)?;
+    let resources: Vec<_> = match state.find_group(name) {
+        Some(group) => state.resources_of(group.id).collect(),
+        None => Vec::from_iter(state.find_resource(name)),
+    };
+    for resource in resources.into_iter().filter(|item| item.state == ResourceState::Online) {
+        let owner = state.groups.get(&resource.group).map_or(NodeId(0), |group| group.owner);
+        if !world.machines().get(&owner).is_some_and(|machine| machine.serves(resource.id)) {
+            return Err(Mismatch::NotRunning {
+                name: name.to_owned(),
+                owner: state.node_name(owner),
+            });
+        }
+    }
+    Ok(())
 }
 
 /// Checks that `resource` actually runs in the node's monitors; with `None`, that nothing does.

@@ -70,6 +70,12 @@ impl SimRunner {
             return Err(SimError::NoCluster);
         }
 
+        if witness.mode == WitnessMode::Replaced {
+            let kind = wolfden_api::Witness::FileShare;
+            let id = self.create_device(&witness.name, kind, None)?;
+            return self.make_witness(id, kind);
+        }
+
         let algorithm = witness.algorithm.clone().ok_or(SimError::NoLoader)?;
         let type_name = algorithm.type_name.clone();
         let (kind, timeout_s) = (algorithm.witness_kind, algorithm.arbitration_timeout_s);
@@ -120,7 +126,14 @@ impl SimRunner {
             &Condition::State { name: witness.name.clone(), state: "Online".to_owned(), on: None },
             SETUP_TIMEOUT,
         )?;
+        self.make_witness(id, kind)
+    }
 
+    fn make_witness(
+        &mut self,
+        id: wolfden_api::Guid,
+        kind: wolfden_api::Witness,
+    ) -> Result<(), SimError> {
         let resource = Some(id.into());
         let kind = Some(kind);
         self.submit_setup(

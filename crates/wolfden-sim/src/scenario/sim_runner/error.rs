@@ -127,6 +127,8 @@ pub enum Mismatch {
     /// they have not been online since.
     #[error("{name} is {state} on {owner}{}", describe_failures(.failures))]
     ObjectState { name: String, state: String, owner: String, failures: Vec<(String, String)> },
+    #[error("the cluster still shows {name} as Online on {owner}, but it does not run there")]
+    NotRunning { name: String, owner: String },
     #[error("it is {state}")]
     NetworkState { state: &'static str },
     #[error("{}", describe_votes(.nodes, *.witness))]
