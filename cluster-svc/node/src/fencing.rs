@@ -94,6 +94,9 @@ pub struct ServiceLock {
     run_dir: PathBuf,
     /// Holds the lock.
     file: File,
+    /// The PID file must last as long as the lock, or a service that is frozen just before its exit
+    /// could not be found. The next service removes it.
+    is_held_until_exit: bool,
 }
 
 /// A file lock shared by a monitor and all its descendants.
@@ -134,7 +137,7 @@ impl ServiceLock {
         process_files::remove_stale(run_dir);
         let recorded = process_files::record(run_dir, "service", std::process::id());
         recorded.map_err(|error| ServiceLockError::Io { path: run_dir.to_owned(), error })?;
-        Ok(ServiceLock { run_dir: run_dir.to_owned(), file: service })
+        Ok(ServiceLock { run_dir: run_dir.to_owned(), file: service, is_held_until_exit: false })
     }
 
     /// Holds the lock until the process ends, even if this is dropped earlier, so that the next
@@ -142,8 +145,9 @@ impl ServiceLock {
     ///
     /// # Errors
     /// When the handle cannot be duplicated.
-    pub fn hold_until_exit(&self) -> io::Result<()> {
+    pub fn hold_until_exit(&mut self) -> io::Result<()> {
         std::mem::forget(self.file.try_clone()?);
+        self.is_held_until_exit = true;
         Ok(())
     }
 
@@ -171,7 +175,9 @@ impl ServiceLock {
 
 impl Drop for ServiceLock {
     fn drop(&mut self) {
-        process_files::remove(&self.run_dir, std::process::id());
+        if !self.is_held_until_exit {
+            process_files::remove(&self.run_dir, std::process::id());
+        }
     }
 }
 
@@ -404,6 +410,15 @@ mod tests {
         ServiceLock::acquire(folder.path(), false, &log)
             .await
             .expect("a released lock is acquired");
+    }
+
+    #[tokio::test]
+    async fn service_that_still_holds_its_lock_can_be_found()
+    -> Result<(), Box<dyn std::error::Error>> {
+        let folder = tempfile::tempdir()?;
+        ServiceLock::acquire(folder.path(), true, &LogWriter::silent()).await?.hold_until_exit()?;
+        assert_eq!(process_files::service_and_watchdog(folder.path()).len(), 1);
+        Ok(())
     }
 
     // All cases that spawn processes share one test: a process spawned by a concurrent test would

@@ -512,7 +512,7 @@ async fn serve(
     mut shutdown: watch::Receiver<ShutdownRequest>,
 ) -> Result<RunOutcome, ServiceError> {
     let PreparedService {
-        setup,
+        mut setup,
         log_thread,
         api_listener,
         public,
