@@ -124,7 +124,13 @@ fn real_scenario_finds_lost_writes_and_a_primary_that_is_never_demoted() {
         project "$server" "$idle"
         scenario 'move Role to n2' 'until Role is Online on n2'
         exits 1 cluster scenario run test.scenario
-        grep 'acknowledged writes are missing' out"#,
+        grep 'acknowledged writes are missing' out
+
+        # The client stores nothing, and no step waits for it.
+        printf 'exit 0\n' >client.sh
+        scenario 'expect Role Online'
+        exits 1 cluster scenario run test.scenario
+        grep 'does not print' out"#,
     ]);
 }
 
@@ -141,7 +147,7 @@ groups = [{ name = "Role", owner = "n1", resources = [{ name = "Server", $idle }
 END
         scenario 'kill n1' 'until Role is Online'
         exits 0 cluster scenario run test.scenario --real --log
-        grep 'Server) OnlinePending-->Online' out
+        grep 'Server) .*-->Online\.' out
 
         scenario 'cut n3 n1' 'cut n3 n2' 'until quorum lost at n3' 'force n3' \
             'until split brain of Role' 'expect no split brain'
@@ -168,6 +174,28 @@ fn library_in_virtual_time_is_judged_beside_another() {
         exits 125 wolfden-test test.scenario
         accept cut-not-imposed
         exits 0 wolfden-test test.scenario"#,
+    ]);
+}
+
+#[requires(namespaces, ip)]
+#[test]
+fn verifier_finishes_its_trials_on_a_server_that_outlasts_the_shortened_limit() {
+    run(&[
+        PROJECT,
+        r#"
+        cat >agent <<'END'
+#!/bin/sh
+is_running() { pid=$(cat "$RESOURCE_PIDFILE") && test "$(ps -o args= -p "$pid")" = "sleep 900"; }
+case $1 in
+Online) sleep 2.2; sleep 900 & echo $! >"$RESOURCE_PIDFILE"; until is_running; do kill -0 $! || exit 1; sleep 0.1; done ;;
+LooksAlive | IsAlive) is_running ;;
+Offline | Terminate) if is_running; then kill "$pid"; fi ;;
+esac
+END
+        chmod +x agent
+        exits 0 cluster dll test clusres.dll --type 'Generic Script' --property "ScriptFilepath=$PWD/agent" \
+            --property 'PidFile={temp}/pid' --only 'damage while stopping'
+        grep '^2 of 2: damage while stopping' out"#,
     ]);
 }
 

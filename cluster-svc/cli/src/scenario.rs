@@ -1,5 +1,5 @@
-//! `cluster scenario`: runs scenarios in the simulator, or with `--real` in a lab of real processes
-//! that is started for them. No cluster is needed.
+//! `cluster scenario`: runs scenarios in the simulator, or in a lab of real processes that is
+//! started for them. No cluster is needed.
 //!
 //! Files are read and written here; the simulator interprets them and formats the results
 //! ([`wolfden_sim::scenario`], [`wolfden_analysis::report`]).
@@ -67,6 +67,7 @@ fn run_files(options: &Run, is_json: bool, out: &mut dyn Write) -> Result<u8> {
             (run_file(file, options)?, None)
         };
         result.duration = started.elapsed();
+        result.report.notes.extend(describe_unused_options(options, result.runner));
         result.report.notes.splice(0..0, setup_warnings(file, &result.text));
 
         let text = if is_json { scenarios::json(&result) } else { scenarios::text(&result) };
@@ -95,6 +96,21 @@ fn run_files(options: &Run, is_json: bool, out: &mut dyn Write) -> Result<u8> {
         write_file(file, &html::scenarios_page(&results, report_assets().as_ref()))?;
     }
     Ok(if is_interrupted { Verdict::Unreadable.exit_code() } else { worst_exit_code(&verdicts) })
+}
+
+/// Where a scenario runs depends on its file, so the command line cannot refuse these.
+fn describe_unused_options(options: &Run, runner: RunnerKind) -> Option<String> {
+    let LibraryOptions { real_time_limit_ms, allowed_calls, .. } = &options.libraries;
+    let (is_unused, text) = if runner == RunnerKind::Real {
+        let is_given = real_time_limit_ms.is_some() || !allowed_calls.is_empty();
+        (is_given, "--real-time-limit and --allow-call have no effect in a lab")
+    } else {
+        (
+            options.keep || options.slack.is_some(),
+            "--keep and --slack have no effect without a lab; add --real",
+        )
+    };
+    is_unused.then(|| format!("warning: {text}"))
 }
 
 /// A test of a program must run the program, unless an option asks for virtual time.

@@ -77,7 +77,7 @@ use wolfden_view::wait::{Baseline, Goal, Progress, Wait, timeout_error};
 
 pub use self::client::ClientFindings;
 use self::client::ClientSlot;
-pub use self::client::cuts::cut_between_programs;
+pub use self::client::cuts::{cut_between_programs, runs_program};
 pub use self::client::lookup::{
     PropertiesError, check_disk_use, client_disks, client_properties, offline_ms,
 };

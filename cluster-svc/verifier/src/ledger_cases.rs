@@ -380,6 +380,7 @@ fn send_control_codes(
 /// them, and an error otherwise.
 fn monitor_killed(fixture: &mut CaseFixture) -> CaseResult {
     if fixture.hosting.wine.is_some() {
+        fixture.evidence.lock().is_limited_by_platform = true;
         return Err(Skipped("under Wine, processes cannot be tracked without their monitor").into());
     }
 

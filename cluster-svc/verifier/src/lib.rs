@@ -45,7 +45,7 @@ use wolfden_instrumentation::rules::Rule;
 use wolfden_sim::scenario::Verdict;
 
 use self::fixture::CaseFixture;
-use self::report::Report;
+use self::report::{CaseReport, Report};
 use self::runner::{Conclusion, Runner};
 use self::subject::Subject;
 
@@ -185,6 +185,9 @@ pub fn run(
         is_testable,
         has_left_out_cases,
     } = runner.finish();
+    if options.strict && has_left_out_cases {
+        cases.push(CaseReport::refused_by_strict());
+    }
     let report = Report {
         file: dll_name.to_owned(),
         resource_type: subject.library.name.clone(),
@@ -220,9 +223,6 @@ pub fn run(
     } else if report.has_failed() {
         Verdict::Failed
     } else if report.is_incomplete() {
-        Verdict::Unjudged
-    } else if options.strict && has_left_out_cases {
-        progress("Some trials cannot be run here, which --strict does not accept.\n")?;
         Verdict::Unjudged
     } else {
         Verdict::Passed

@@ -472,6 +472,7 @@ fn graceful_shutdown(fixture: &mut CaseFixture) -> CaseResult {
 /// Failing is only a warning, because the author may configure the real nodes to match.
 fn service_environment(fixture: &mut CaseFixture) -> CaseResult {
     if fixture.hosting.wine.is_some() {
+        fixture.evidence.lock().is_limited_by_platform = true;
         return Err(Skipped("a DLL has the environment of its Wine prefix").into());
     }
 

@@ -32,6 +32,19 @@ pub(super) struct CaseReport {
     pub(super) duration: Duration,
 }
 
+impl CaseReport {
+    /// Stands for everything that a run with `--strict` has had to leave out.
+    pub(super) fn refused_by_strict() -> CaseReport {
+        let text = "some cases or trials cannot be run here, which --strict does not accept";
+        CaseReport {
+            name: "strict".to_owned(),
+            rule: "every case that applies is run".to_owned(),
+            verdict: Verdict::Incomplete(text.to_owned()),
+            duration: Duration::ZERO,
+        }
+    }
+}
+
 /// The results of all cases.
 #[derive(Clone, Debug)]
 pub(super) struct Report {

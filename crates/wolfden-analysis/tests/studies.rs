@@ -216,6 +216,13 @@ fn removal_of_a_dead_or_cut_off_node_is_not_false() {
         rows(&format!("{SETUP}begin\n{lines}\nuntil settled\n"), &[], 1)[0].false_removals
     };
     assert_eq!(removals("kill n3\nuntil settled\nstart n3"), 0);
+    for nodes in ["n1", "n1 n2"] {
+        assert_eq!(
+            removals(&format!("freeze {nodes}\nafter 30s\nthaw {nodes}\nafter 30s")),
+            0,
+            "{nodes}"
+        );
+    }
     assert_eq!(
         removals(
             "partition n1 n2 | n3\nafter 5s\nheal\nuntil settled\nkill n1\nuntil settled\nstart n1"

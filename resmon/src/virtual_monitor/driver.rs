@@ -363,11 +363,12 @@ impl Driver for VirtualDriver {
 
     fn send(&self, mut message: FromMonitor) {
         let mut state = lock(&self.state);
-        // PendingTimeout has then passed in an instant, which is not the library's fault.
+        // A longer PendingTimeout has then passed in an instant, which is not the library's fault.
         if state.has_exceeded_limit
             && let FromMonitor::Status { status, .. } = &mut message
             && let Status::Failing(cause) | Status::Failed(cause) = status
-            && let Cause::PendingTimeout { call, .. } = cause
+            && let Cause::PendingTimeout { call, limit_ms } = cause
+            && u128::from(*limit_ms) > self.options.real_time_limit.as_millis()
         {
             let message = format!(
                 "it did not finish within {REAL_TIME_LIMIT_NAME} of {} ms; if it needs longer, raise \

@@ -209,7 +209,7 @@ sed -i 's|^    bool is_ready = wait_until_ready.*|&\
     }|' sample.c
 make
 fails cluster dll test --only 'damage while starting'
-head -n 1 report | grep 'error: when the application is killed during Online, .* missing .*data-loss'
+sed -n '/^[0-9]* of [0-9]*: /!{p;q}' report | grep 'error: when the application is killed during Online, .* missing .*data-loss'
 printf '[[accepted_findings]]\nrule = "data-los"\nreason = "It is a cache."\n' >>cluster.toml
 fails cluster dll test | grep "there is no rule 'data-los'"
 sed -i 's/data-los/data-loss/' cluster.toml

@@ -110,6 +110,7 @@ pub(crate) struct RealReport {
 pub(crate) fn run_real(script: &Script, options: &RealOptions) -> Result<RealReport> {
     let mut runner = RealRunner::new(options)?;
     runner.cluster.listener.with_transcript(|transcript| transcript.watch_setup(script));
+    runner.has_programs = script.typed_resources().any(|(_, name)| wolfden_lab::runs_program(name));
     let mut failures = run_script(script, &mut runner);
     runner.close();
 
@@ -148,6 +149,8 @@ struct RealRunner {
     file_client: Option<FileClient>,
     /// What the `setup` file accepts.
     accepted: Vec<AcceptedFinding>,
+    /// The script has a resource that runs a program.
+    has_programs: bool,
     /// A cut that should have separated programs. It is known at the end of the script.
     cut: Option<CutPrograms>,
     /// Removes `directory`; `None` if that is to be kept.
@@ -250,6 +253,7 @@ impl RealRunner {
             options: options.clone(),
             file_client: None,
             accepted: Vec::new(),
+            has_programs: false,
             cut: None,
             _scratch: scratch,
             clock,
@@ -534,12 +538,16 @@ impl Runner for RealRunner {
         }
         self.with_client(async |client, cluster| client.check_at_end(cluster).await)?;
 
-        let resource = self.file_client.as_ref().map(|client| client.command.resource.clone());
-        self.cut = self.run_step(async |cluster| {
+        self.run_step(async |cluster| {
             cluster.check_acknowledged_writes().await?;
-            cluster.check_single_hosts().await?;
-            cluster.find_cut_programs(resource.as_deref()).await
+            cluster.check_single_hosts().await
         })?;
+
+        if self.has_programs {
+            let resource = self.file_client.as_ref().map(|client| client.command.resource.clone());
+            self.cut = self
+                .run_step(async |cluster| cluster.find_cut_programs(resource.as_deref()).await)?;
+        }
         Ok(())
     }
 

@@ -21,6 +21,8 @@ use crate::state::LabState;
 /// How long a request waits for a lookup. A cluster in trouble answers slowly, and the client must go
 /// on writing just then.
 const LOOKUP_PATIENCE: Duration = Duration::from_millis(100);
+/// How long a lookup may take if a verdict depends on it.
+const VERDICT_TIMEOUT: Duration = Duration::from_secs(10);
 /// The pause between two requests. Each one starts a shell.
 const INTERVAL_MS: u32 = 200;
 /// How often a lab without a client checks whether it has been given one.
@@ -71,6 +73,7 @@ impl Lookup {
         name: String,
         known_owner: Option<String>,
         needs_disks: bool,
+        limit: Duration,
     ) -> Lookup {
         let mut lookup = Lookup::default();
         let answers = async {
@@ -89,7 +92,7 @@ impl Lookup {
                 }
             }
         };
-        let _ = timeout(LOOKUP_INTERVAL, answers).await;
+        let _ = timeout(limit, answers).await;
         lookup
     }
 }
@@ -229,7 +232,7 @@ impl Session {
             // The other side of a forced quorum may be running it.
             Some(after_ms >= before_ms && !lab.rest.history().await.ok()?.has_split_brain())
         };
-        if timeout(LOOKUP_INTERVAL, is_still_offline).await == Ok(Some(true)) {
+        if timeout(VERDICT_TIMEOUT, is_still_offline).await == Ok(Some(true)) {
             self.shown.log().writer_while_offline = Some(writer.clone());
             lab.emit_warning(describe_write_while_offline(name), None);
         }
@@ -245,6 +248,7 @@ impl Session {
                 name,
                 known_owner,
                 !self.disk_use.is_cleared(),
+                if is_check { VERDICT_TIMEOUT } else { LOOKUP_INTERVAL },
             ))
         });
         let patience =

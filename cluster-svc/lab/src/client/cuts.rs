@@ -25,17 +25,21 @@ pub async fn cut_between_programs(
     // Without a node to ask, any role may have had a program.
     let resources = lab.resources().await.ok();
     let has_program = |role: &str| {
-        let is_program =
-            |resource: &ResourceView| resource.owner_group == role && is_program(resource);
+        let is_program = |resource: &ResourceView| {
+            resource.owner_group == role
+                && !resource.simulated
+                && runs_program(&resource.resource_type)
+        };
         resources.as_ref().is_none_or(|all| all.iter().any(is_program))
     };
     Ok(find(&history, has_program, tested_role, since))
 }
 
-fn is_program(ResourceView { resource_type, simulated, .. }: &ResourceView) -> bool {
-    let is_custom =
-        built_in_types::find(resource_type).is_none() && !same(resource_type, LAB_STAND_IN);
-    !simulated && (is_custom || built_in_types::is_generic(resource_type))
+/// Whether a resource of this type may run a program that talks to others.
+#[must_use]
+pub fn runs_program(type_name: &str) -> bool {
+    let is_custom = built_in_types::find(type_name).is_none() && !same(type_name, LAB_STAND_IN);
+    is_custom || built_in_types::is_generic(type_name)
 }
 
 fn find(

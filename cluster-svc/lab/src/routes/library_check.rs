@@ -29,8 +29,8 @@ use wolfden_view::request::{ArbitrationTest, LibraryCheck, PREFIX};
 
 use crate::state::{CheckProcess, LabState};
 
-/// Timeout of a whole check. The longest test case waits for a minute.
-const CHECK_TIMEOUT: Duration = Duration::from_secs(600);
+/// How long a check may go without progress. A test case starts a slow server many times.
+const CHECK_TIMEOUT: Duration = Duration::from_secs(1_800);
 
 /// Short, so that a disconnected client is noticed soon.
 const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(1);
@@ -163,7 +163,7 @@ impl CheckRun {
             line = self.progress.next_line() => line,
             () = tokio::time::sleep_until(self.deadline) => {
                 let text = format!(
-                    "The check was killed after {} s. Last output: {}",
+                    "The check was killed after {} s without progress. Last output: {}",
                     CHECK_TIMEOUT.as_secs(),
                     self.last_line
                 );
@@ -172,6 +172,7 @@ impl CheckRun {
         };
         if let Ok(Some(line)) = line {
             self.last_line.clone_from(&line);
+            self.deadline = Instant::now() + CHECK_TIMEOUT;
             return (PROGRESS, json!(line));
         }
 

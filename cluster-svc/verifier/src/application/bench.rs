@@ -64,6 +64,8 @@ pub(super) struct Bench<'a> {
     bystander: Bystander,
     /// The current setting may be invalid, so a failure need not be the library's fault.
     rests_on_guess: bool,
+    /// Added to the limits of a stop, if they have turned out to limit a slow start too.
+    pub(super) start_allowance: Duration,
     /// The properties and files with which the first trial began.
     stored_properties: Vec<(String, u32, Vec<u8>)>,
     backup: Option<Backup>,
@@ -167,6 +169,7 @@ impl<'a> Bench<'a> {
             neighbour,
             bystander: Bystander::start()?,
             rests_on_guess: false,
+            start_allowance: Duration::ZERO,
         })
     }
 
@@ -518,9 +521,14 @@ impl<'a> Bench<'a> {
 
     fn while_stopping(&mut self, incident: Incident<'_>) -> Result<bool> {
         let limit = if incident.damage == Damage::Slow { LONG_LIMIT } else { SHORT_LIMIT };
-        self.set_limits(incident.moment, limit)?;
-        // A limit that also applies to the start may now be too short.
+        self.set_limits(incident.moment, limit + self.start_allowance)?;
+        // A limit that also applies to the start may now be too short. The next attempt allows for it.
         if self.harness.call_and_wait(self.id, EntryPoint::Online)? != Status::Online {
+            self.expect_terminated()?;
+            self.restore_limits()?;
+            let began = Instant::now();
+            self.harness.online(self.id)?;
+            self.start_allowance += began.elapsed();
             return Ok(false);
         }
         self.expect_service(WARM_UP_REQUESTS)?;

@@ -348,7 +348,7 @@ impl Bench<'_> {
             }
 
             self.has_waited_long = true;
-            if has_stalled {
+            if has_stalled && self.start_allowance.is_zero() {
                 let text = format!(
                     "{call} waits here for {STALL_TIMEOUT:?} without a checkpoint, although \
                      PendingTimeout is {SHORT_LIMIT:?}"

@@ -26,8 +26,8 @@ pub(super) struct FileClient {
     /// continues.
     failure: Option<String>,
     writer_while_offline: Option<Client>,
-    /// The service did not answer at the end, so its last writes could not be read back.
-    is_down_at_end: bool,
+    /// The service did not answer at the latest check, so its last writes could not be read back.
+    is_down: bool,
 }
 
 impl FileClient {
@@ -37,7 +37,7 @@ impl FileClient {
             last_answer: None,
             failure: None,
             writer_while_offline: None,
-            is_down_at_end: false,
+            is_down: false,
         }
     }
 
@@ -47,6 +47,7 @@ impl FileClient {
         let deadline = cluster.lab_time() + FIRST_ANSWER_TIMEOUT;
         loop {
             let (online, findings) = self.observe(cluster).await?;
+            self.is_down = online.is_none() || findings.view.error.is_some();
             let Some((ResourceView { owner_node: owner, since_ms, .. }, seen_at)) = online else {
                 return Ok(());
             };
@@ -78,10 +79,11 @@ impl FileClient {
         }
     }
 
-    /// The last step may have been a fault, so a request that fails now is no error.
+    /// The last step may have been a fault, so a server that has answered may fail now.
     pub(super) async fn check_at_end(&mut self, cluster: &ScenarioCluster) -> Result<()> {
-        let (online, findings) = self.observe(cluster).await?;
-        self.is_down_at_end = online.is_none() || findings.view.error.is_some();
+        let earlier = self.failure.clone();
+        self.check(cluster).await?;
+        self.failure = self.failure.take().and(earlier);
         Ok(())
     }
 
@@ -107,7 +109,7 @@ impl FileClient {
         if self.writer_while_offline.is_some() {
             notes.push(OUTSIDE_SERVER.to_owned());
         }
-        if has_run && self.is_down_at_end && !self.command.probe {
+        if has_run && self.is_down && !self.command.probe {
             notes.push(
                 "Not checked: the last writes, because the scenario ends without the service."
                     .to_owned(),
@@ -124,18 +126,8 @@ impl FileClient {
     ) -> Result<(Option<(ResourceView, Duration)>, ClientFindings)> {
         let name = &self.command.resource;
         let lab = cluster.running_lab()?;
-        // Ask the node that judges the conditions. Another may not have seen what `until` has seen.
-        let resources =
-            cluster.fetch_objects().await.map(|objects| objects.resources).unwrap_or_default();
-        let mut resource = resources.into_iter().find(|view| same(&view.name, name));
+        let resource = find_resource(cluster, name).await?;
         let seen_at = cluster.lab_time();
-        // The cluster may not have noticed yet that the owner has stopped.
-        if let Some(view) = &resource
-            && cluster.client.find_node(&view.owner_node).await?.is_none()
-        {
-            resource = None;
-        }
-
         let state = resource.as_ref().map(|view| view.state);
         if matches!(state, Some(ResourceState::Online | ResourceState::Offline))
             || lab.client_findings().is_none()
@@ -145,7 +137,12 @@ impl FileClient {
         let findings = lab.client_findings().context("the lab does not run the file's client")?;
         self.writer_while_offline.clone_from(&findings.writer_while_offline);
 
-        let online = resource.filter(|view| view.state == ResourceState::Online);
+        let mut online = resource.filter(|view| view.state == ResourceState::Online);
+        // The cluster may have stopped the server during the request.
+        if online.is_some() && findings.view.error.is_some() {
+            let now = find_resource(cluster, name).await?;
+            online = online.filter(|_| now.is_some_and(|view| view.state == ResourceState::Online));
+        }
         if findings.view.lost > 0 {
             let [lost, acknowledged] =
                 [findings.view.lost, findings.view.acknowledged].map(|count| count as usize);
@@ -163,4 +160,15 @@ impl FileClient {
         }
         Ok((online.map(|view| (view, seen_at)), findings))
     }
+}
+
+/// `None` without quorum, or if the resource's owner is not running, which the cluster may not have
+/// noticed yet.
+async fn find_resource(cluster: &ScenarioCluster, name: &str) -> Result<Option<ResourceView>> {
+    // Ask the node that judges the conditions. Another may not have seen what `until` has seen.
+    let Ok(objects) = cluster.fetch_objects().await else { return Ok(None) };
+    let Some(view) = objects.resources.into_iter().find(|view| same(&view.name, name)) else {
+        return Ok(None);
+    };
+    Ok(cluster.client.find_node(&view.owner_node).await?.map(|_| view))
 }

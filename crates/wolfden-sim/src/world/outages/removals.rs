@@ -5,11 +5,15 @@
 //! break-up count once.
 
 use clusreg::VecSet;
-use wolfden_api::NodeId;
 use wolfden_api::codes::events::EVENT_NODE_DOWN;
+use wolfden_api::{Millis, NodeId};
+use wolfden_engine::state::NodeState;
 use wolfden_engine::{Change, Notice, NoticePosition, Subject};
 
 use crate::world::World;
+
+/// How long a thawed node takes to catch up with the time that has passed.
+const WAKING_TIME: Millis = Millis(100);
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Removals {
@@ -42,7 +46,7 @@ impl Removals {
                     }
                 }
             }
-            (_, None) if notice.event == Some(EVENT_NODE_DOWN) => {
+            (_, None) if notice.event == Some(EVENT_NODE_DOWN) && !was_absent(world, reporter) => {
                 let Some(node) = running_subject(world, notice) else { return };
                 if self.missed.is_empty() || self.missed.contains(&(reporter, node)) {
                     self.missed.clear();
@@ -70,4 +74,14 @@ fn running_subject(world: &World, notice: &Notice) -> Option<NodeId> {
     let node = world.newest_state()?.find_node(name)?;
     let machine = world.machines.get(&node.id)?;
     (machine.is_responsive() && machine.incarnation == node.incarnation).then_some(node.id)
+}
+
+/// Whether a node misses the others only because it was frozen, or has been removed itself.
+fn was_absent(world: &World, node: NodeId) -> bool {
+    let member = world.newest_state().and_then(|state| state.nodes.get(&node));
+    member.is_none_or(|member| member.state != NodeState::Up)
+        || world
+            .machines
+            .get(&node)
+            .is_some_and(|machine| world.now.since(machine.thawed_at) < WAKING_TIME)
 }
