@@ -744,6 +744,17 @@ pub enum Lab {
         #[arg(long)]
         configuration: bool,
     },
+    /// Run a command on a node
+    ///
+    /// The command has the node's folders and variables, and the node's network and host name if the
+    /// lab's nodes are separate. The exit code is that of the command.
+    Exec {
+        /// The node's name
+        node: String,
+        /// The program and its arguments
+        #[arg(required = true, trailing_var_arg = true, allow_hyphen_values = true)]
+        command: Vec<std::ffi::OsString>,
+    },
     /// Attach another spare disk to all nodes
     AddDisk,
     /// Show outages and lost writes as a client measures them

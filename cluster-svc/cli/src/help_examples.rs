@@ -97,6 +97,7 @@ const EXTRA_EXAMPLES: &[&str] = &[
     "lab add",
     "lab add east --subnet 2 --wait",
     "lab client",
+    "lab exec n2 hostname",
     "up --dir sites --subnet n1,n2 --subnet n3",
     "lab kill n2 n3",
     "lab freeze n2",

@@ -51,7 +51,7 @@ use self::session::Session;
 
 /// Internal subcommands that run the processes of a lab. They are not listed in the help.
 const INTERNAL_COMMANDS: &[&str] =
-    &["service", "monitor", "wine", "guard", "watchdog", "sample-ledger", "sample-web"];
+    &["service", "monitor", "wine", "guard", "watchdog", "machine", "sample-ledger", "sample-web"];
 
 /// Runs the command line `arguments`, without the program's name.
 pub fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
@@ -104,8 +104,9 @@ pub fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
 /// cmdlet switches.
 fn to_current_syntax(arguments: Vec<OsString>) -> Result<Vec<OsString>> {
     let arguments = help_sections::expand_help_command(arguments);
-    // The arguments after `pwsh` belong to PowerShell, so they are not translated.
-    if arguments.first().is_some_and(|word| word == "pwsh") {
+    // The arguments after `pwsh` and `lab exec` belong to another program, so they are not translated.
+    let is_exec = arguments.array_windows().any(|[noun, verb]| noun == "lab" && verb == "exec");
+    if is_exec || arguments.first().is_some_and(|word| word == "pwsh") {
         return Ok(arguments);
     }
 
@@ -154,6 +155,7 @@ fn run_internal_command(name: &str, arguments: &[OsString]) -> ExitCode {
         "wine" => wolfden_node::wine::launch::main(rest),
         "guard" => resmon::main(arguments.iter().cloned()),
         "watchdog" => wolfden_node::watchdog::main(rest),
+        "machine" => wolfden_lab::machines::main(&arguments[1..]),
         "sample-ledger" => sample_ledger::main(rest),
         _ => sample_web_server::main(rest),
     }

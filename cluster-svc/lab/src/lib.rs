@@ -28,6 +28,7 @@
 //! | `nodes` | polls the running nodes, and sends them their cut links |
 //! | `discovery` | tells the `cluster` command where the lab is |
 //! | `state` | the nodes, the active faults and the events of the lab |
+//! | `machines` | gives each node its own network and host name |
 //! | `description` | the user's file, and the document from which a new lab is created |
 //! | `folder` | the lab's files, and the lock on them |
 //! | `banner`, `emulation`, `detach` | what a starting lab prints, and a lab in the background |
@@ -45,6 +46,7 @@ mod error;
 pub mod faults;
 mod folder;
 mod installation;
+pub mod machines;
 mod nodes;
 mod options;
 mod processes;
@@ -99,9 +101,10 @@ pub use self::folder::starting_document::starting_name;
 use self::folder::{copy_detection, starting_document};
 pub use self::installation::find_built_library;
 use self::nodes::arbitration_observer::RecordReader;
-use self::nodes::{evictions, health, history, settling, status_poll};
+use self::nodes::{evictions, health, history, separation, settling, status_poll};
 pub use self::options::{DEFAULT_PORT, LabOptions, MAX_DISKS, MAX_NODES, Rebuild};
 pub use self::processes::actions::is_start_failure;
+pub use self::processes::node_services::command_on;
 use self::processes::{actions, membership, startup};
 use self::routes::cloud_witness;
 use self::state::LabState;
@@ -272,6 +275,7 @@ async fn print_banner(lab: &RunningLab) -> Result<(), LabError> {
 
     remarks.extend(wolfden_server::rest::dashboard_notice().map(str::to_owned));
     remarks.extend(lab.state.failure_messages());
+    remarks.extend(lab.state.state().remarks.iter().map(|text| format!("warning: {text}")));
     for name in startup::left_stopped(&lab.state) {
         remarks.push(format!(
             "{name} stays stopped because of --nodes; start it with `cluster node start {name}`"
@@ -450,6 +454,7 @@ impl RunningLab {
         state.is_setting_up.send_replace(self.is_new || must_hold);
 
         let named_members = startup::named_members(state);
+        separation::start(state).await;
         startup::start_all(state).await?;
 
         let routes = routes::routes(Arc::clone(state), self.client.clone(), &self.authenticator);
@@ -599,6 +604,9 @@ impl RunningLab {
     /// Kills everything that is left, and removes a temporary directory.
     pub async fn abandon(&self) {
         actions::kill_all(&self.state).await;
+        if let Some(switch) = self.state.switch.get() {
+            switch.kill().await;
+        }
         let request = self.state.end_request.borrow().unwrap_or_default();
         if request.delete
             && !self.state.folder.is_gone()

@@ -8,6 +8,7 @@
 //! | `configuration` | reads the sites and the names of the networks |
 //! | `paths` | tells each node which of its links, cables and storage paths are cut |
 //! | `settling` | whether the cluster has noticed its faults and settled |
+//! | `separation` | imposes the cuts on the programs of separate nodes |
 //! | `health` | which nodes respond, and which have quorum |
 //! | `history` | collects the records of what ran where and when |
 //! | `arbitration_observer` | checks the invariants of the quorum resource's arbitration |
@@ -18,5 +19,6 @@ pub(crate) mod evictions;
 pub(crate) mod health;
 pub(crate) mod history;
 pub(crate) mod paths;
+pub(crate) mod separation;
 pub(crate) mod settling;
 pub(crate) mod status_poll;

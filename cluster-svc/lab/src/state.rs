@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ffi::OsString;
 use std::net::IpAddr;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
 use clusres::storage::device::StoragePath;
@@ -21,7 +21,7 @@ use wolfden_api::codes::win32;
 use wolfden_api::{Level, Refusal, names};
 use wolfden_client::discovery::LabRecord;
 use wolfden_client::rest;
-use wolfden_config::{ClientCommand, DEFAULT_CLUSTER_NAME, Document};
+use wolfden_config::{ClientCommand, DEFAULT_CLUSTER_NAME, Document, Lab};
 use wolfden_engine::{Change, Component, NetworkLayout, Notice, ProcessState, Subject, Topology};
 use wolfden_history::{Cuts, Fact, Process};
 use wolfden_node::arbitration_record::ArbitrationEvent;
@@ -42,7 +42,8 @@ use crate::folder::lab_dir::{LabDir, has_node};
 use crate::folder::node_list::NodeRecord;
 use crate::folder::source_file::SourceFile;
 use crate::folder::stated_sites::StatedSites;
-use crate::folder::{client_file, layout, node_list, spare_disks, starting_document};
+use crate::folder::{applied_file, client_file, layout, node_list, spare_disks, starting_document};
+use crate::machines::Switch;
 use crate::options::LabOptions;
 use crate::state::node::{
     Device, Health, LabNode, LinkDelivery, LogVersion, ServiceProcess, to_pid,
@@ -62,6 +63,10 @@ pub(crate) struct LabState {
     pub(crate) options: LabOptions,
     /// The completed document from which the lab was created; empty if its file was deleted.
     pub(crate) document: Document,
+    /// The `[lab]` table that the lab's file had at this start.
+    pub(crate) settings: Lab,
+    /// Set before any node starts, if the nodes are separate machines.
+    pub(crate) switch: OnceLock<Switch>,
     /// The folder held no lab before this run.
     pub(crate) is_first_run: bool,
     /// The lab is applying its own document, so changes from outside must wait.
@@ -123,6 +128,10 @@ pub(crate) struct MutableState {
     pub(crate) recorded_cuts: Cuts,
     events: VecDeque<(u64, Arc<NoticeView>)>,
     next_event: u64,
+    /// The warnings that a starting lab also prints.
+    pub(crate) remarks: Vec<String>,
+    /// See [`LabView::network_problems`].
+    pub(crate) network_problems: BTreeSet<String>,
     /// The running library check, if any.
     pub(crate) checker: Option<CheckProcess>,
     /// The client of the lab's file, and whether one of its requests has succeeded. The error is that
@@ -166,7 +175,7 @@ impl MutableState {
     }
 
     /// See [`LabView::limitations`].
-    fn limitations(&self) -> Vec<String> {
+    fn limitations(&self, are_nodes_separate: bool) -> Vec<String> {
         let unplugged: BTreeSet<&String> =
             self.faults.cables.iter().map(|(node, _)| node).collect();
         let cable_notes = unplugged.into_iter().map(|name| {
@@ -193,7 +202,8 @@ impl MutableState {
              reach each other."
                 .to_owned()
         });
-        cable_notes.chain(cut_note).chain(device_notes).collect()
+        let network_notes = cable_notes.chain(cut_note).filter(|_| !are_nodes_separate);
+        network_notes.chain(device_notes).collect()
     }
 
     /// The persistent records of all nodes.
@@ -297,8 +307,14 @@ impl LabState {
         let run_id = wolfden_os::random::token();
         let clock = Clock::start();
         let clock_keeper = start_clock(&folder.path).map_err(io_error)?;
+        let settings = match &options.file {
+            Some(file) => file.document.lab.clone(),
+            None => applied_file::load(&folder.path)?.as_ref().unwrap_or(&document).lab.clone(),
+        };
         Ok(LabState {
             document,
+            settings,
+            switch: OnceLock::new(),
             is_first_run: existing_nodes.is_empty(),
             is_setting_up: watch::channel(false).0,
             reset: tokio::sync::Mutex::new(()),
@@ -399,6 +415,12 @@ impl LabState {
     /// Records a warning event.
     pub(crate) fn emit_warning(&self, text: String, node: Option<&str>) {
         self.emit(Level::Warning, text, node, None);
+    }
+
+    /// Records a warning event, and keeps it for the banner.
+    pub(crate) fn emit_remark(&self, text: String, node: Option<&str>) {
+        self.state().remarks.push(text.clone());
+        self.emit_warning(text, node);
     }
 
     /// Records a change of a node's process state.
@@ -522,7 +544,10 @@ impl LabState {
             faults,
             sites,
             site_links,
-            limitations: state.limitations(),
+            switch: self.switch.get().map(|switch| switch.socket.display().to_string()),
+            network_problems: state.network_problems.iter().cloned().collect(),
+            services: self.settings.services.keys().cloned().collect(),
+            limitations: state.limitations(self.switch.get().is_some()),
             timed_out: false,
             failure: None,
         }

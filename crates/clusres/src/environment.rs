@@ -199,7 +199,8 @@ pub(crate) fn services_dir(shared_dir: &Path) -> PathBuf {
 }
 
 /// The folder of a cluster's address claims.
-pub(crate) fn addresses_dir(shared_dir: &Path) -> PathBuf {
+#[must_use]
+pub fn addresses_dir(shared_dir: &Path) -> PathBuf {
     shared_dir.join("addresses")
 }
 

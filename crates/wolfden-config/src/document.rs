@@ -230,11 +230,24 @@ pub struct Lab {
     /// unit of a Generic Service is named `services/NAME.service`.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub files: BTreeMap<String, String>,
+    /// Whether each node has its own network and host name, so that cuts separate its programs from
+    /// the others. By default, it has if there are `services`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub separate: Option<bool>,
+    /// The shell commands of services that run on every node outside the cluster's control, by name.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub services: BTreeMap<String, String>,
 }
 
 impl Lab {
     /// How many numbered disks a lab can have.
     pub const MAX_DISKS: u32 = 64;
+
+    /// See [`Lab::separate`].
+    #[must_use]
+    pub fn wants_separation(&self) -> bool {
+        self.separate.unwrap_or(!self.services.is_empty())
+    }
 
     /// Whether `name` can be a key of [`Lab::files`]: it is not hidden, and has no folder other
     /// than `services`.

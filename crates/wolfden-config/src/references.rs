@@ -215,7 +215,7 @@ impl Document {
         if let Some(client) = &self.client {
             add(&ProblemSubject::Client, "command", &client.command, Place::Literal);
         }
-        for (name, text) in &self.lab.files {
+        for (name, text) in self.lab.files.iter().chain(&self.lab.services) {
             add(&ProblemSubject::Lab, name, text, Place::Literal);
         }
 

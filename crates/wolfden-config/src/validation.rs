@@ -297,6 +297,14 @@ impl Validator {
         if lab.spare_disks > Some(Lab::MAX_DISKS) {
             report("spare_disks", format!("spare_disks can be at most {}", Lab::MAX_DISKS));
         }
+        for (name, command) in &lab.services {
+            if !Lab::is_file_name(name) || name.contains('/') {
+                let reason = "use a name without a slash or a leading dot";
+                report("services", format!("services cannot include '{name}'; {reason}"));
+            } else if command.trim().is_empty() {
+                report("services", format!("the service '{name}' has no command"));
+            }
+        }
         for name in lab.files.keys().filter(|name| !Lab::is_file_name(name)) {
             report(
                 "files",

@@ -12,6 +12,7 @@ pub mod atomic_files;
 pub mod extras;
 pub mod lab_clock;
 pub mod libraries;
+pub mod machine_entry;
 pub mod network;
 #[cfg(unix)]
 pub mod node_folders;

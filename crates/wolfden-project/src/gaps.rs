@@ -7,8 +7,10 @@ use wolfden_config::AcceptedFinding;
 pub const CUT_NOT_IMPOSED: &str = "cut-not-imposed";
 /// The rule of a trial of the verifier that could not be made.
 pub const CUT_SHORT: &str = "cut-short";
+/// The rule of a lab whose separate nodes were not connected as they should have been.
+const NETWORK_INCOMPLETE: &str = "network-incomplete";
 /// The rules that `[[accepted_findings]]` can name besides the verifier's.
-pub const RULES: [&str; 2] = [CUT_NOT_IMPOSED, CUT_SHORT];
+pub const RULES: [&str; 3] = [CUT_NOT_IMPOSED, CUT_SHORT, NETWORK_INCOMPLETE];
 
 /// What a report says about something that was not checked.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -39,10 +41,16 @@ impl CutPrograms {
         if *is_on_disk {
             return Unchecked::Note(text);
         }
-        let advice =
-            "Instead of the cut, stop their traffic with their own commands and kill the owner";
+        let advice = "Run it in a lab on Linux, with `separate = true` under [lab]";
         judge(CUT_NOT_IMPOSED, &text, advice, accepted)
     }
+}
+
+/// Judges one of a lab's `NetworkProblems`. The client may have talked to another server.
+#[must_use]
+pub fn judge_network(problem: &str, accepted: &[AcceptedFinding]) -> Unchecked {
+    let text = format!("a run in which {problem}");
+    judge(NETWORK_INCOMPLETE, &text, "Remove the cause and start the lab again", accepted)
 }
 
 /// Judges the gap that `text` describes. `advice` is a sentence without its full stop.

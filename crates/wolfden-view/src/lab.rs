@@ -38,6 +38,17 @@ pub struct LabView {
     /// The links between sites that have a latency, a jitter or a loss.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub site_links: Vec<SiteLinkView>,
+    /// Present if each node has its own network and host name. It is the socket through which
+    /// `cluster lab exec` enters a node.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub switch: Option<String>,
+    /// What has gone wrong with the network of separate nodes since the lab started, such as a port
+    /// that was taken on this computer.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub network_problems: Vec<String>,
+    /// The names of the services that run on every node.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub services: Vec<String>,
     /// The parts of the active faults that a lab cannot impose, as sentences for the user.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub limitations: Vec<String>,

@@ -65,6 +65,7 @@ pub(crate) async fn run(session: &Session, verb: Lab) -> Result<()> {
                 session.client.lab_reset(ResetRequest { configuration }).wait(MAX_WAIT_S).await?;
             session.print(&lab, || "The lab was reset.\n".to_owned())
         }
+        Lab::Exec { node, command } => exec(session, &node, &command).await,
         Lab::AddDisk => {
             let message = "Attached a spare disk; see `cluster disk list --available`.";
             send_action(session, session.client.lab_add_disk(), message).await
@@ -80,6 +81,24 @@ pub(crate) async fn run(session: &Session, verb: Lab) -> Result<()> {
         }
         Lab::Site { site, nodes, witness } => place(session, &site, nodes, witness).await,
     }
+}
+
+/// Replaces this process with a command on a node.
+async fn exec(session: &Session, node: &str, words: &[std::ffi::OsString]) -> Result<()> {
+    use std::os::unix::process::CommandExt;
+
+    let lab = session.client.lab().await?;
+    let Some(found) = lab.node(node) else {
+        let names: Vec<&str> = lab.nodes.iter().map(|node| node.name.as_str()).collect();
+        anyhow::bail!("the lab has no node '{node}'; its nodes are {}", names.join(", "));
+    };
+    anyhow::ensure!(
+        wolfden_lab::is_running(std::path::Path::new(&lab.directory)),
+        "run this command on the lab's computer, as the user who started the lab"
+    );
+    let mut command = wolfden_lab::command_on(&lab, &found.name, words)?;
+    let error = command.exec();
+    anyhow::bail!("cannot run {}: {error}", command.get_program().display())
 }
 
 async fn change(session: &Session, verb: LabChange) -> Result<()> {
@@ -342,8 +361,16 @@ fn format_lab(lab: &LabView) -> String {
         errors += &format!("{name} was evicted. To add it again: cluster lab add {name}\n");
     }
 
+    let mut machines = String::new();
+    if lab.switch.is_some() {
+        machines += "Each node has its own network and host name.\n";
+    }
+    if !lab.services.is_empty() {
+        machines += &format!("Services of every node: {}.\n", lab.services.join(", "));
+    }
+
     format!(
-        "{nodes}\n{}{links}\n{storage}{errors}The lab's files are in {}\n",
+        "{nodes}\n{machines}{}{links}\n{storage}{errors}The lab's files are in {}\n",
         format_sites(lab),
         lab.directory
     )

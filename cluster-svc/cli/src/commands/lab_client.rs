@@ -17,7 +17,7 @@ use wolfden_lab::PropertiesError;
 use wolfden_os::searchable_dirs;
 use wolfden_project::client::{Client, describe_write_while_offline};
 use wolfden_project::disk_use::{self, DiskUse, Placement};
-use wolfden_project::gaps::Unchecked;
+use wolfden_project::gaps::{self, Unchecked};
 use wolfden_project::shared_computer;
 use wolfden_view::lab_client::ClientView;
 
@@ -151,18 +151,19 @@ pub(super) async fn judge(session: &Session, client: Option<ClientView>) -> Resu
     check_cuts(session, &group, 0).await
 }
 
-/// Fails if a cut since this time of the history should have separated programs.
+/// Fails if a cut since this time of the history should have separated programs, or if the network of
+/// separate nodes was incomplete.
 async fn check_cuts(session: &Session, group: &str, since: u64) -> Result<()> {
     let Ok(lab) = session.client.lab().await else { return Ok(()) };
-    let Some(cut) = wolfden_lab::cut_between_programs(&session.client, Some(group), since).await?
-    else {
-        return Ok(());
-    };
+    let cut = wolfden_lab::cut_between_programs(&session.client, Some(group), since).await?;
     // The lab may run on another computer, or under another account.
     let accepted = wolfden_lab::accepted_findings(Path::new(&lab.directory)).unwrap_or_default();
-    match cut.judge(&accepted) {
-        Unchecked::Note(text) => eprintln!("Not checked: {text}."),
-        Unchecked::Gap(text) => bail!(CliError::Unjudged(text)),
+    let problems = lab.network_problems.iter().map(|text| gaps::judge_network(text, &accepted));
+    for unchecked in problems.chain(cut.map(|cut| cut.judge(&accepted))) {
+        match unchecked {
+            Unchecked::Note(text) => eprintln!("Not checked: {text}."),
+            Unchecked::Gap(text) => bail!(CliError::Unjudged(text)),
+        }
     }
     Ok(())
 }

@@ -26,10 +26,12 @@ pub(super) async fn debug(session: &Session, name: &str) -> Result<()> {
     let maps = wolfden_os::extras::memory_maps(pid.cast_signed());
     let is_restricted = wolfden_os::extras::is_debugging_restricted();
     let is_root = rustix::process::geteuid().is_root();
+    let is_separate = session.client.lab().await.is_ok_and(|lab| lab.switch.is_some());
     let command = gdb_command(
         pid,
         add_symbol_file_command(&maps, &resource_type.dll_name).as_deref(),
         is_restricted && !is_root,
+        is_separate,
     );
 
     let json_output = json!({
@@ -49,10 +51,12 @@ pub(super) async fn debug(session: &Session, name: &str) -> Result<()> {
     })
 }
 
-fn gdb_command(pid: u32, symbols: Option<&str>, needs_root: bool) -> String {
+fn gdb_command(pid: u32, symbols: Option<&str>, needs_root: bool, is_separate: bool) -> String {
     let sudo = if needs_root { "sudo " } else { "" };
     let symbols = symbols.map(|gdb_line| format!(" -ex '{gdb_line}'")).unwrap_or_default();
-    format!("{sudo}gdb -p {pid}{symbols}")
+    // gdb would look for the libraries in the node's mount namespace, which only root can enter.
+    let root = if is_separate { " -iex 'set sysroot /'" } else { "" };
+    format!("{sudo}gdb{root} -p {pid}{symbols}")
 }
 
 /// The gdb command that loads the symbols of a Windows DLL, offset by the distance between its load
@@ -85,8 +89,9 @@ mod tests {
 
     #[test]
     fn gdb_command_adds_a_symbol_file_only_for_windows_dlls() {
-        assert_eq!(gdb_command(7, None, false), "gdb -p 7");
-        assert_eq!(gdb_command(7, Some("x"), true), "sudo gdb -p 7 -ex 'x'");
+        assert_eq!(gdb_command(7, None, false, false), "gdb -p 7");
+        assert_eq!(gdb_command(7, None, false, true), "gdb -iex 'set sysroot /' -p 7");
+        assert_eq!(gdb_command(7, Some("x"), true, false), "sudo gdb -p 7 -ex 'x'");
         assert_eq!(
             add_symbol_file_command(
                 "7f0000000000-7f0000001000 r-xp 00000000 08:01 7 /opt/a.so\n",

@@ -51,7 +51,7 @@ use wolfden_os::private_files;
 use wolfden_os::scratch_dir::ScratchDir;
 use wolfden_project::client::describe_unchecked;
 use wolfden_project::cluster_file::ClusterFile;
-use wolfden_project::gaps::{CutPrograms, Unchecked};
+use wolfden_project::gaps::{self, CutPrograms, Unchecked};
 use wolfden_project::shared_computer;
 use wolfden_sim::fault::Fault;
 use wolfden_sim::scenario::log_entry::Entry;
@@ -129,10 +129,13 @@ pub(crate) fn run_real(script: &Script, options: &RealOptions) -> Result<RealRep
             Some(client) => report.notes.extend(client.notes()),
             None => report.notes.extend(script.has_file().then(|| describe_unchecked(None))),
         }
-        match runner.cut.as_ref().map(|cut| cut.judge(&runner.accepted)) {
-            Some(Unchecked::Note(text)) => report.notes.push(format!("Not checked: {text}.")),
-            Some(Unchecked::Gap(text)) => report.add_gap(text),
-            None => {}
+        let problems = runner.network_problems.iter();
+        let problems = problems.map(|text| gaps::judge_network(text, &runner.accepted));
+        for unchecked in problems.chain(runner.cut.iter().map(|cut| cut.judge(&runner.accepted))) {
+            match unchecked {
+                Unchecked::Note(text) => report.notes.push(format!("Not checked: {text}.")),
+                Unchecked::Gap(text) => report.add_gap(text),
+            }
         }
     }
     let kept_dir = options.keep.then(|| runner.directory.clone());
@@ -153,6 +156,8 @@ struct RealRunner {
     has_programs: bool,
     /// A cut that should have separated programs. It is known at the end of the script.
     cut: Option<CutPrograms>,
+    /// Those of the lab at the end of the script.
+    network_problems: Vec<String>,
     /// Removes `directory`; `None` if that is to be kept.
     _scratch: Option<ScratchDir>,
     clock: Clock,
@@ -255,6 +260,7 @@ impl RealRunner {
             accepted: Vec::new(),
             has_programs: false,
             cut: None,
+            network_problems: Vec::new(),
             _scratch: scratch,
             clock,
             began_at: None,
@@ -344,6 +350,7 @@ impl RealRunner {
 
         let file = LabFile::new(file, Overrides::default())?;
         self.file_client = file.document.client.clone().map(FileClient::new);
+        self.has_programs |= !file.document.lab.services.is_empty();
         self.accepted.clone_from(&file.document.accepted_findings);
         self.timing = file.document.cluster.timing.unwrap_or(Timing::Real);
         self.start_lab(LabOptions { file: Some(file), ..LabOptions::default() })?;
@@ -547,6 +554,8 @@ impl Runner for RealRunner {
             let resource = self.file_client.as_ref().map(|client| client.command.resource.clone());
             self.cut = self
                 .run_step(async |cluster| cluster.find_cut_programs(resource.as_deref()).await)?;
+            let lab = self.run_step(async |cluster| Ok(cluster.client.lab()?.lab().await?))?;
+            self.network_problems = lab.network_problems;
         }
         Ok(())
     }

@@ -1,5 +1,5 @@
-//! Finds the cuts that should have separated two running programs. In a lab, a cut separates only the
-//! Cluster services.
+//! Finds the cuts that should have separated two running programs. Unless a lab's nodes are separate
+//! machines, a cut separates only the Cluster services.
 
 use wolfden_api::built_in_types::{self, LAB_STAND_IN};
 use wolfden_api::names::same;
@@ -7,6 +7,7 @@ use wolfden_client::rest;
 use wolfden_history::{CutSpan, History, RoleLane};
 use wolfden_project::gaps::CutPrograms;
 use wolfden_view::ResourceView;
+use wolfden_view::lab::LabView;
 
 /// The cut from `since` on that casts the most doubt on a test. `tested_role` has the client's
 /// resource, and `since` is in the history's time.
@@ -22,6 +23,14 @@ pub async fn cut_between_programs(
     if history.cuts.iter().all(|cut| cut.to < since) {
         return Ok(None);
     }
+    let LabView { switch, services, nodes, .. } = lab.lab().await?;
+    if switch.is_some() {
+        return Ok(None);
+    }
+    let nodes: Vec<String> = nodes.into_iter().map(|node| node.name).collect();
+    let of_services =
+        services.first().and_then(|name| between_services(&history, name, &nodes, since));
+
     // Without a node to ask, any role may have had a program.
     let resources = lab.resources().await.ok();
     let has_program = |role: &str| {
@@ -32,7 +41,28 @@ pub async fn cut_between_programs(
         };
         resources.as_ref().is_none_or(|all| all.iter().any(is_program))
     };
-    Ok(find(&history, has_program, tested_role, since))
+    let is_on_disk = tested_role.and_then(|name| history.role(name)).is_some_and(has_disk);
+    let of_services = of_services.map(|cut| CutPrograms { is_on_disk, ..cut });
+    let of_roles = find(&history, has_program, tested_role, since);
+    Ok(of_roles.into_iter().chain(of_services).min_by_key(|cut| cut.is_on_disk))
+}
+
+/// A cut between any two nodes, since all of them run the service.
+fn between_services(
+    history: &History,
+    service: &str,
+    nodes: &[String],
+    since: u64,
+) -> Option<CutPrograms> {
+    let mut pairs = nodes.iter().flat_map(|a| nodes.iter().map(move |b| (a, b)));
+    let recent = history.cuts.iter().filter(|cut| cut.to >= since);
+    let (a, b) = pairs.find(|(a, b)| recent.clone().any(|cut| separates(cut, a, b)))?;
+    let roles = [service.to_owned(), service.to_owned()];
+    Some(CutPrograms { roles, nodes: [a.clone(), b.clone()], is_on_disk: false })
+}
+
+fn has_disk(role: &RoleLane) -> bool {
+    !role.disks.is_empty()
 }
 
 /// Whether a resource of this type may run a program that talks to others.
@@ -48,7 +78,6 @@ fn find(
     tested_role: Option<&str>,
     since: u64,
 ) -> Option<CutPrograms> {
-    let has_disk = |role: &RoleLane| !role.disks.is_empty();
     let is_tested_on_disk = tested_role.and_then(|name| history.role(name)).map(has_disk);
     let mut found = None;
     for cut in &history.cuts {

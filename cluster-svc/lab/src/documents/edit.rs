@@ -63,6 +63,11 @@ impl LabFile {
             }
         }
 
+        // The lab then says if it needs a restart for this.
+        if previous.lab.wants_separation() || !previous.lab.services.is_empty() {
+            document.lab.separate = Some(document.lab.wants_separation());
+        }
+
         // A script may have been edited in the lab.
         let shared = directory.join("shared");
         document.lab.files.retain(|name, text| {

@@ -22,6 +22,8 @@ use crate::state::LabState;
 
 /// The folder of [`Lab::files`], as a document names it.
 const SHARED_FOLDER: &str = "[[lab folder]]/shared/";
+const MACHINES_NEED_RESTART: &str = "the lab: separate and services are read from its own \
+     file when it starts; run `cluster down`, and then `cluster up FILE`";
 /// A larger script is not embedded in an export.
 const MAX_EMBEDDED_BYTES: u64 = 1 << 20;
 
@@ -29,6 +31,8 @@ const MAX_EMBEDDED_BYTES: u64 = 1 << 20;
 pub(crate) fn describe(lab: &LabState, document: &mut Document) {
     document.lab.spare_disks =
         Some(spare_disks::count(&lab.directory)).filter(|n| *n != DEFAULT_DISKS);
+    document.lab.separate = lab.settings.separate;
+    document.lab.services.clone_from(&lab.settings.services);
 
     // A file whose client names a deleted resource would be invalid.
     let state = lab.state();
@@ -135,6 +139,14 @@ pub(crate) fn differences(lab: &LabState, document: &Document, exact: bool) -> V
         return Vec::new();
     }
     vec![DifferenceView { sign: Sign::Changed, object: "the lab".to_owned(), details }]
+}
+
+/// What a document states about the nodes' machines that a running lab cannot change.
+pub(crate) fn left_out(lab: &LabState, wanted: &Lab) -> Option<String> {
+    let is_stated = wanted.separate.is_some() || !wanted.services.is_empty();
+    let differs = wanted.wants_separation() != lab.settings.wants_separation()
+        || wanted.services != lab.settings.services;
+    (is_stated && differs).then(|| MACHINES_NEED_RESTART.to_owned())
 }
 
 /// Creates the spare disks, and writes the files as executable scripts.

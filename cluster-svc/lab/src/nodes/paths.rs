@@ -20,6 +20,7 @@ use wolfden_node::lab_endpoints::{
 };
 use wolfden_os::private_files;
 
+use crate::nodes::separation;
 use crate::state::node::{Device, LabNode, LinkDelivery};
 use crate::state::{LabState, MutableState, address_on};
 
@@ -57,6 +58,7 @@ pub(crate) async fn push_addresses(lab: &LabState) {
 
 /// Sends each running node its cut links and pulled cables, if they have changed.
 pub(crate) async fn push_links(lab: &LabState) {
+    separation::push(lab).await;
     let _guard = lab.link_push.lock().await;
     let mut outdated = Vec::new();
     {

@@ -17,7 +17,7 @@ use wolfden_view::wait::{
     Baseline, Goal, Machine, NodeStatus, Progress, QuietPeriod, Service, Wait,
 };
 
-use super::paths;
+use super::{paths, separation};
 use crate::state::LabState;
 use crate::state::node::ServiceProcess;
 
@@ -65,6 +65,7 @@ pub(crate) async fn finish(lab: &LabState, wait: &Wait, limit: Duration) -> Prog
             progress.waiting_for.extend(describe_pending_client(lab, command).await);
         }
         if progress.waiting_for.is_empty() || Instant::now() >= deadline {
+            separation::refresh(lab).await;
             return progress;
         }
         tokio::time::sleep(POLL_INTERVAL).await;

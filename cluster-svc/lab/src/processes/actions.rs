@@ -22,7 +22,7 @@ use wolfden_view::lab::StartSwitches;
 
 use crate::nodes::{evictions, health, history, paths};
 use crate::print_line;
-use crate::processes::service;
+use crate::processes::{node_services, service};
 use crate::state::node::{LabNode, LinkDelivery, ServiceProcess};
 use crate::state::{LabState, invalid_state};
 
@@ -142,7 +142,7 @@ pub(crate) async fn kill_nodes(lab: &LabState, names: &[String]) -> Result<(), R
     join_all(names.iter().map(|name| history::collect_last_records(lab, name))).await;
     for name in names {
         lab.require_state(name, "running or frozen", |member| {
-            member.process != ServiceProcess::Stopped
+            member.process != ServiceProcess::Stopped || !member.services.is_empty()
         })?;
     }
 
@@ -154,8 +154,9 @@ pub(crate) async fn kill_nodes(lab: &LabState, names: &[String]) -> Result<(), R
         lab.record_process(name, Process::Killed);
         member.signal_process_group(Signal::STOP);
     }
-    for (_, member) in lab.state().members.iter().filter(|(name, _)| names.contains(name)) {
+    for (_, member) in lab.state().members.iter_mut().filter(|(name, _)| names.contains(name)) {
         member.processes().stop_if(|_| true);
+        node_services::set_frozen(member, true);
     }
 
     for name in names {
@@ -169,7 +170,7 @@ pub(crate) async fn kill_nodes(lab: &LabState, names: &[String]) -> Result<(), R
             ProcessState::Ended,
         );
     }
-    join_all(names.iter().map(|name| kill_processes(lab, name))).await;
+    join_all(names.iter().map(|name| power_off(lab, name))).await;
     Ok(())
 }
 
@@ -248,6 +249,7 @@ pub(crate) async fn freeze_node(lab: &LabState, name: &str) -> Result<(), Refusa
         }
         member.process = ServiceProcess::Frozen(id);
         member.freeze();
+        node_services::set_frozen(member, true);
     }
 
     lab.emit_process_change(
@@ -270,6 +272,7 @@ pub(crate) async fn thaw_node(lab: &LabState, name: &str) -> Result<(), Refusal>
     {
         lab.record_process(name, Process::Running);
         member.processes().resume();
+        node_services::set_frozen(member, false);
         member.process = ServiceProcess::Running(id);
         // Resend what it may have missed while frozen.
         member.links = LinkDelivery::Outdated;
@@ -287,8 +290,13 @@ pub(crate) async fn thaw_node(lab: &LabState, name: &str) -> Result<(), Refusal>
     Ok(())
 }
 
-/// Kills a node's processes until none is left.
-pub(crate) async fn kill_processes(lab: &LabState, name: &str) {
+/// Kills everything that runs on a node.
+pub(crate) async fn power_off(lab: &LabState, name: &str) {
+    tokio::join!(kill_processes(lab, name), node_services::power_off(lab, name));
+}
+
+/// Kills a node's Cluster service and resources until no process is left.
+async fn kill_processes(lab: &LabState, name: &str) {
     let mut dying = BTreeSet::new();
     for _ in 0..MAX_KILL_ROUNDS {
         let member =
@@ -371,14 +379,21 @@ pub(crate) async fn stop_all(lab: &LabState) {
     for member in lab.state().members.values_mut() {
         member.is_down_on_purpose = true;
     }
-    let is_frozen = |member: &LabNode| matches!(member.process, ServiceProcess::Frozen(_));
+    let is_frozen = |member: &LabNode| {
+        matches!(member.process, ServiceProcess::Frozen(_)) || member.is_fenced_while_frozen()
+    };
     for name in lab.names() {
         if lab.state().members.get(&name).is_some_and(is_frozen) {
-            kill_processes(lab, &name).await;
+            power_off(lab, &name).await;
         }
     }
 
     lab.shutdown.send_replace(true);
+    wait_for_shutdown(lab).await;
+    node_services::shut_down(lab).await;
+}
+
+async fn wait_for_shutdown(lab: &LabState) {
     let mut last_progress = (usize::MAX, usize::MAX);
     let mut stalled = 0;
     for poll in 0_u32.. {
@@ -464,7 +479,7 @@ pub(crate) async fn kill_all(lab: &LabState) {
         return;
     }
     for name in lab.names() {
-        kill_processes(lab, &name).await;
+        power_off(lab, &name).await;
     }
 }
 

@@ -240,7 +240,7 @@ async fn kill_and_keep_down(lab: &LabState, name: &str) {
             lab.record_process(name, Process::Stopped);
         }
     }
-    actions::kill_processes(lab, name).await;
+    actions::power_off(lab, name).await;
 }
 
 /// Restores the links, the cables and the storage path of a node.

@@ -22,17 +22,18 @@ use wolfden_node::lifecycle::{last_records, panic_record};
 use wolfden_node::process_files;
 use wolfden_node::store::identity::FILE_NAME;
 use wolfden_os::node_paths::NodePaths;
-use wolfden_os::{lab_clock, private_files};
+use wolfden_os::{lab_clock, machine_entry, private_files};
 use wolfden_server::startup::{ERROR_PREFIX, EXIT_BAD_DATA, ReadyLine};
 use wolfden_view::lab::StartSwitches;
 
 use crate::error::NodeFailure;
 use crate::folder::STARTING_FILE;
 use crate::folder::lab_dir::has_node;
-use crate::nodes::paths;
+use crate::machines;
+use crate::nodes::{paths, separation};
 use crate::options::READY_TIMEOUT;
 use crate::print_line;
-use crate::processes::lost_watchdog;
+use crate::processes::{lost_watchdog, node_services};
 use crate::state::node::{Health, LabNode, LinkDelivery, ServiceProcess};
 use crate::state::{LabState, MutableState};
 
@@ -55,6 +56,12 @@ pub(crate) async fn start(lab: &Arc<LabState>, name: &str) -> Result<(), NodeFai
 /// Spawns the service and its supervising task, and waits for the ready line. If the line is late
 /// or invalid, this returns an error but leaves the process running.
 async fn try_start(lab: &Arc<LabState>, name: &str) -> Result<(), NodeFailure> {
+    separation::push(lab).await;
+    // The watchdog has fenced a frozen node, so this start is a reboot.
+    if lab.state().members.get(name).is_some_and(LabNode::is_fenced_while_frozen) {
+        node_services::power_off(lab, name).await;
+    }
+    node_services::power_on(lab, name);
     let mut child = spawn_service(lab, name)?;
     let process_id = child.id().ok_or(NodeFailure::ExitedAtOnce)?;
     let stdout = child.stdout.take().ok_or(NodeFailure::NoStdout)?;
@@ -155,7 +162,10 @@ fn spawn_service(lab: &LabState, name: &str) -> Result<Child, NodeFailure> {
         tracing::warn!("{} was not emptied: {error}", paths.temp_dir().display());
     }
 
+    let entry = lab.switch.get().map(|switch| machines::entry(&switch.socket, name));
+    let entry = entry.transpose().map_err(io_error)?.map(|words| words.join("\n"));
     let child = Command::new(program)
+        .envs(entry.map(|entry| (machine_entry::VARIABLE, entry)))
         .envs(paths.temp_variables())
         .args(base_args)
         .args(options)

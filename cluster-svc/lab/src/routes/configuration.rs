@@ -138,6 +138,7 @@ pub(crate) async fn apply(
     }
     view.differences = planned.unwrap_or(view.differences);
     view.differences.extend(differences);
+    view.left_out.extend(surroundings::left_out(&lab, &document.lab));
     Ok(Json(view).into_response())
 }
 

@@ -6,8 +6,10 @@
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use rustix::process::{Pid, Signal, kill_process, kill_process_group};
+use tokio::process::ChildStdin;
 use wolfden_api::built_in_types::Class;
 use wolfden_node::process_files;
 use wolfden_node::process_files::NodeProcess;
@@ -29,6 +31,9 @@ pub(crate) struct LabNode {
     /// The node is no longer a member of the cluster. It is started only on request.
     pub(crate) is_evicted: bool,
     pub(crate) process: ServiceProcess,
+    pub(crate) power: Power,
+    /// The process group of each service of the lab's file, and the pipe whose closing kills it.
+    pub(crate) services: Vec<(i32, Arc<ChildStdin>)>,
     /// When its service was last frozen, on the lab's clock.
     pub(crate) frozen_at_ms: u64,
     /// The last ready line that its service printed.
@@ -66,6 +71,14 @@ pub(crate) enum ServiceProcess {
     Running(u32),
     Frozen(u32),
     Stopped,
+}
+
+/// The state of a node's machine, which can run without a Cluster service.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Power {
+    Off,
+    On,
+    Frozen,
 }
 
 /// A node's status at the last poll.
@@ -122,6 +135,8 @@ impl LabNode {
             number: record.number,
             is_evicted: record.is_evicted,
             process: ServiceProcess::Stopped,
+            power: Power::Off,
+            services: Vec::new(),
             ready: None,
             restarts: 0,
             is_down_on_purpose: false,
@@ -148,6 +163,10 @@ impl LabNode {
     pub(crate) fn is_stopping(&self) -> bool {
         let Some(service) = self.process_id() else { return false };
         self.is_down_on_purpose || self.stopping_service == Some(service)
+    }
+
+    pub(crate) fn is_fenced_while_frozen(&self) -> bool {
+        self.power == Power::Frozen && self.process == ServiceProcess::Stopped
     }
 
     /// The folder of its process files.

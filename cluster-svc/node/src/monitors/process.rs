@@ -150,7 +150,7 @@ impl MonitorProcess {
         let token = wolfden_os::random::token();
         let (lock, file) = service_lock.create_monitor_lock()?;
 
-        let mut command = Command::new(&config.executable);
+        let mut command = Command::from(wolfden_os::machine_entry::command(&config.executable));
         match program {
             MonitorProgram::Native => {
                 if let Some(folders) = &config.folders {

@@ -30,6 +30,14 @@ pub fn subnet_length(address: IpAddr) -> Option<u32> {
 /// # Errors
 /// `ERROR_CLUSTER_NETWORK_NOT_FOUND_FOR_IP` when there is none.
 pub(crate) fn choose_interface(subnet: Subnet, configured: &str) -> Result<String> {
+    if wolfden_os::machine_entry::is_inside() {
+        let text = format!(
+            "a separate node has none of this computer's interfaces; choose {}, or set `separate = \
+             false` under [lab]",
+            loopback_hint(subnet.address)
+        );
+        return Err(Error::new(win32::ERROR_CLUSTER_NETWORK_NOT_FOUND_FOR_IP, text));
+    }
     if !configured.is_empty() {
         return Ok(configured.to_owned());
     }

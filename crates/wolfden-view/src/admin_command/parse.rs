@@ -74,7 +74,7 @@ const SHELL_ONLY: &[(&str, &[&str])] = &[
         ],
     ),
     (LIBRARY, &["control", "resource maintenance", "restype register", "restype reload"]),
-    (LAB, &["disk add", "lab add-disk", "lab remove", "lab reset", "lab site"]),
+    (LAB, &["disk add", "lab add-disk", "lab exec", "lab remove", "lab reset", "lab site"]),
     ("it handles the cluster's credentials", &["token", "rotate-secret"]),
     (
         "it reads or writes registry keys directly",

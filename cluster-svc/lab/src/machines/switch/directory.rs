@@ -1,0 +1,72 @@
+//! Which node has an address or a port.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::Ipv4Addr;
+
+use super::listeners::Listener;
+
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(super) struct Directory {
+    /// The addresses of nodes and roles. That of a role which is not online belongs to nobody.
+    pub(super) holders: BTreeMap<Ipv4Addr, Option<u16>>,
+    /// The listeners of all nodes, the newest first. A role's former owner may be frozen, and still
+    /// listen.
+    pub(super) listeners: Vec<(Listener, u16)>,
+}
+
+impl Directory {
+    pub(super) fn set_holders(&mut self, current: impl IntoIterator<Item = (Ipv4Addr, u16)>) {
+        self.holders.values_mut().for_each(|holder| *holder = None);
+        self.holders.extend(current.into_iter().map(|(address, node)| (address, Some(node))));
+    }
+
+    pub(super) fn set_listeners(&mut self, node: u16, mut current: BTreeSet<Listener>) {
+        self.listeners.retain(|(listener, owner)| *owner != node || current.remove(listener));
+        self.listeners.splice(..0, current.into_iter().map(|listener| (listener, node)));
+    }
+
+    /// The node that gets a connection from this computer.
+    pub(super) fn find(&self, destination: Listener) -> Option<u16> {
+        if let Some(holder) = self.holders.get(destination.address.ip()) {
+            return *holder;
+        }
+        let owner = |wanted: Listener| self.listeners.iter().find(|(found, _)| *found == wanted);
+        owner(destination).or_else(|| owner(destination.to_wildcard())).map(|(_, node)| *node)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::machines::switch::listeners::Protocol;
+
+    fn tcp(address: &str) -> Listener {
+        Listener { protocol: Protocol::Tcp, address: address.parse().expect("an address") }
+    }
+
+    #[test]
+    fn role_address_leads_only_to_its_holder() {
+        let mut directory = Directory::default();
+        for node in [1, 2] {
+            directory.set_listeners(node, [tcp("0.0.0.0:80")].into());
+        }
+        directory.set_holders([(Ipv4Addr::new(127, 0, 9, 1), 1)]);
+        assert_eq!(directory.find(tcp("127.0.9.1:80")), Some(1));
+        directory.set_holders([]);
+        assert_eq!(directory.find(tcp("127.0.9.1:80")), None);
+    }
+
+    #[test]
+    fn other_addresses_lead_to_the_closest_and_newest_listener() {
+        let mut directory = Directory::default();
+        directory.set_listeners(1, [tcp("127.0.0.1:80")].into());
+        directory.set_listeners(2, [tcp("127.0.0.1:80")].into());
+        directory.set_listeners(3, [tcp("0.0.0.0:80")].into());
+        directory.set_listeners(1, [tcp("127.0.0.1:80")].into());
+        assert_eq!(directory.find(tcp("127.0.0.1:80")), Some(2));
+        assert_eq!(directory.find(tcp("127.0.0.2:80")), Some(3));
+        assert_eq!(directory.find(tcp("127.0.0.1:81")), None);
+        directory.set_listeners(2, BTreeSet::new());
+        assert_eq!(directory.find(tcp("127.0.0.1:80")), Some(1));
+    }
+}
