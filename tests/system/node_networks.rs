@@ -110,6 +110,7 @@ reaches - 127.0.9.1 n2
 reaches n1 127.0.9.1 n2
 cluster group offline Role --wait
 fails ask - tcp 127.0.9.1
+fails ask n2 tcp 127.0.9.1 0.5
 cluster down"#;
 
 #[requires(namespaces, ip, python)]
@@ -146,6 +147,7 @@ fn cut_of_one_network_leaves_the_other() {
         cluster lab cut site A B
         is_cut n1 n3
         reaches n2 n3
+        cluster lab heal
         cluster down"#,
     ]);
 }
@@ -189,11 +191,18 @@ fn nodes_reach_this_computer_and_publish_only_what_they_bind() {
         all_listen
         shows ' 127.0.0.1$' ask - tcp 127.1.0.1
         shows ' 198.18.' ask - tcp 192.0.2.1
+        # That address is no way around a cut.
+        cluster lab cut n1 n2
+        fails ask n1 tcp 192.0.2.1
+        eventually shows 'connected to 192.0.2.1:7000' cluster events
+        # Nobody has this address.
+        fails ask - tcp 127.0.9.9
+        cluster lab heal
         cluster down"#,
     ]);
 }
 
-#[requires(namespaces, ip, python)]
+#[requires(namespaces, ip, python, procps)]
 #[test]
 fn services_live_and_die_with_their_machine() {
     run(&[
@@ -217,6 +226,7 @@ fn services_live_and_die_with_their_machine() {
         test "$(cat lab/n1/work/pid)" = $first
         cluster lab kill n1
         is $first 'Z|gone'
+        fails on n1 true
         cluster lab start n1
         all_listen
         reaches n2 n1
@@ -237,10 +247,14 @@ fn services_live_and_die_with_their_machine() {
 
         lab
         all_listen
+        pgrep -f '^[^ ]*cluster machine switch'
+        on n1 sh -c 'touch began; exec sleep 600' &
+        eventually test -e lab/n1/work/began
         kill -9 "$(cluster lab show --json | sed -n 's/^  "ProcessId": \(.*\),/\1/p')"
-        is_clean() { ! grep -qsa -e 'machine.[s]witch' -e 'peer[.]py.serve' /proc/[2-9]*/cmdline /proc/1?*/cmdline; }
+        is_clean() { ! pgrep -f '^[^ ]*(cluster machine switch|python3 [^ ]*peer.py serve)'; }
         eventually is_clean
         lab
+        fails wait $!
         all_listen
         cluster down"#,
     ]);

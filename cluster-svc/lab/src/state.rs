@@ -46,7 +46,7 @@ use crate::folder::{applied_file, client_file, layout, node_list, spare_disks, s
 use crate::machines::Switch;
 use crate::options::LabOptions;
 use crate::state::node::{
-    Device, Health, LabNode, LinkDelivery, LogVersion, ServiceProcess, to_pid,
+    Device, Health, LabNode, LinkDelivery, LogVersion, Power, ServiceProcess, to_pid,
 };
 
 /// How many events of the lab are remembered.
@@ -179,8 +179,9 @@ impl MutableState {
         let unplugged: BTreeSet<&String> =
             self.faults.cables.iter().map(|(node, _)| node).collect();
         let cable_notes = unplugged.into_iter().map(|name| {
+            let others = if are_nodes_separate { "servers" } else { "clients" };
             format!(
-                "In a lab, a pulled cable does not disconnect {name} from clients on this computer."
+                "In a lab, a pulled cable does not disconnect {name} from {others} on this computer."
             )
         });
 
@@ -202,8 +203,7 @@ impl MutableState {
              reach each other."
                 .to_owned()
         });
-        let network_notes = cable_notes.chain(cut_note).filter(|_| !are_nodes_separate);
-        network_notes.chain(device_notes).collect()
+        cable_notes.chain(cut_note.filter(|_| !are_nodes_separate)).chain(device_notes).collect()
     }
 
     /// The persistent records of all nodes.
@@ -521,6 +521,7 @@ impl LabState {
             process_id: member.process_id(),
             api_address: member.ready.as_ref().map(|ready| ready.api.clone()),
             restarts: member.restarts,
+            is_halted: member.power != Power::On,
             trouble: member.failure.as_ref().map(NodeFailure::to_string),
             needs_rebuild: member.failure.as_ref().is_some_and(NodeFailure::is_data_error),
         });

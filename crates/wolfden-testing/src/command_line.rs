@@ -148,7 +148,8 @@ pub fn tests_a_program(file: &Path, text: &str) -> bool {
     let checked = document.client.as_ref().and_then(|client| document.resource(&client.resource));
     checked.is_some_and(|(group, resource)| {
         let mut resources = group.providers_of(resource).into_iter().chain([resource]);
-        resources.any(|resource| built_in_types::is_generic(&resource.type_name))
+        !document.lab.services.is_empty()
+            || resources.any(|resource| built_in_types::is_generic(&resource.type_name))
     })
 }
 

@@ -86,6 +86,9 @@ pub struct LabNodeView {
     pub process_id: Option<u32>,
     pub api_address: Option<String>,
     pub restarts: u32,
+    /// The whole machine is off or frozen, and not only its Cluster service.
+    #[serde(default, rename = "Halted", skip_serializing_if = "std::ops::Not::not")]
+    pub is_halted: bool,
     /// Why it does not run although it should.
     pub trouble: Option<String>,
     /// Its store is unusable; a start with `Rebuild` copies the state from the other nodes.

@@ -96,6 +96,7 @@ async fn exec(session: &Session, node: &str, words: &[std::ffi::OsString]) -> Re
         wolfden_lab::is_running(std::path::Path::new(&lab.directory)),
         "run this command on the lab's computer, as the user who started the lab"
     );
+    anyhow::ensure!(!found.is_halted, "{} is off or frozen; start or thaw it first", found.name);
     let mut command = wolfden_lab::command_on(&lab, &found.name, words)?;
     let error = command.exec();
     anyhow::bail!("cannot run {}: {error}", command.get_program().display())

@@ -16,6 +16,10 @@ pub(crate) const READY: &str = "ready";
 pub(crate) struct Layout {
     pub(crate) nodes: Vec<Node>,
     pub(crate) cuts: Vec<Cut>,
+    /// No node answers at these addresses unless it has claimed them.
+    pub(crate) role_addresses: Vec<Ipv4Addr>,
+    /// A node's 127.0.0.1 leads to other nodes for the ports that it does not use itself.
+    pub(crate) shares_localhost: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

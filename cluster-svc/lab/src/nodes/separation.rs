@@ -3,6 +3,7 @@
 use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;
 
+use wolfden_api::built_in_types::Class;
 use wolfden_engine::NetworkLayout;
 
 use crate::machines::Switch;
@@ -59,7 +60,15 @@ fn report(lab: &LabState, problem: String) {
 }
 
 fn layout(lab: &LabState) -> Layout {
-    layout_of(&lab.layout(), &lab.state())
+    let document = lab.options.file.as_ref().map_or(&lab.document, |file| &file.document);
+    let addresses = document.resources().filter(|(_, resource)| resource.class() == Class::Address);
+    let addresses = addresses.filter_map(|(_, resource)| resource.text("Address")?.parse().ok());
+    Layout {
+        role_addresses: addresses.collect(),
+        // Replicas that are roles can be written for a shared network, with a port for each.
+        shares_localhost: lab.settings.services.is_empty(),
+        ..layout_of(&lab.layout(), &lab.state())
+    }
 }
 
 fn layout_of(networks: &NetworkLayout, state: &MutableState) -> Layout {

@@ -26,6 +26,7 @@ use crate::state::node::{LabNode, Power, to_pid};
 
 /// The environment variable that marks these programs. Its value is the node's folder.
 const MACHINE_VARIABLE: &str = "WOLFDEN_MACHINE";
+const TEMP_FOLDER: &str = "tmp";
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 const MAX_EXIT_POLLS: usize = 100;
 /// How long the services may take to exit when the lab stops.
@@ -55,6 +56,8 @@ pub(crate) fn power_on(lab: &Arc<LabState>, name: &str) {
         if is_stopping || member.power != Power::Off {
             return;
         }
+        // A lab that was killed may have left some behind.
+        processes(member).kill();
         member.power = Power::On;
         for (service, line) in &lab.settings.services {
             match spawn(lab, name, service, line) {
@@ -128,6 +131,10 @@ pub(crate) fn set_frozen(member: &mut LabNode, is_frozen: bool) {
 }
 
 fn processes(member: &LabNode) -> ProcessSet {
+    // The search takes time, and most nodes have never run such a program.
+    if !member.dir.join(TEMP_FOLDER).exists() {
+        return ProcessSet::default();
+    }
     ProcessSet {
         // The watcher of the tether keeps a group's ID from being reused.
         process_groups: member.services.iter().map(|(group, _)| *group).collect(),
@@ -161,7 +168,7 @@ fn place(command: &mut Command, lab_dir: &Path, node: &str, lab_url: &str) -> io
     let node_dir = lab_dir.join(node);
     NodeFolders::new(&node_dir).apply(command)?;
     // The temporary folder of the node's resources is emptied whenever its Cluster service starts.
-    let temp_dir = node_dir.join("tmp");
+    let temp_dir = node_dir.join(TEMP_FOLDER);
     searchable_dirs::create(&temp_dir, SEARCHABLE_MODE)?;
     command
         .envs(wolfden_api::names::node_variables(node))

@@ -15,9 +15,13 @@ pub(super) struct Directory {
 }
 
 impl Directory {
-    pub(super) fn set_holders(&mut self, current: impl IntoIterator<Item = (Ipv4Addr, u16)>) {
+    pub(super) fn set_holders(
+        &mut self,
+        current: impl IntoIterator<Item = (Ipv4Addr, Option<u16>)>,
+    ) {
         self.holders.values_mut().for_each(|holder| *holder = None);
-        self.holders.extend(current.into_iter().map(|(address, node)| (address, Some(node))));
+        let is_own = |address: &Ipv4Addr| address.is_loopback() && *address != Ipv4Addr::LOCALHOST;
+        self.holders.extend(current.into_iter().filter(|(address, _)| is_own(address)));
     }
 
     pub(super) fn set_listeners(&mut self, node: u16, mut current: BTreeSet<Listener>) {
@@ -31,7 +35,11 @@ impl Directory {
             return *holder;
         }
         let owner = |wanted: Listener| self.listeners.iter().find(|(found, _)| *found == wanted);
-        owner(destination).or_else(|| owner(destination.to_wildcard())).map(|(_, node)| *node)
+        // Any other loopback address may be that of a role which has not been online yet.
+        let address = *destination.address.ip();
+        let is_general = address == Ipv4Addr::LOCALHOST || !address.is_loopback();
+        let wildcard = || owner(destination.to_wildcard()).filter(|_| is_general);
+        owner(destination).or_else(wildcard).map(|(_, node)| *node)
     }
 }
 
@@ -50,7 +58,8 @@ mod tests {
         for node in [1, 2] {
             directory.set_listeners(node, [tcp("0.0.0.0:80")].into());
         }
-        directory.set_holders([(Ipv4Addr::new(127, 0, 9, 1), 1)]);
+        assert_eq!(directory.find(tcp("127.0.9.1:80")), None);
+        directory.set_holders([(Ipv4Addr::new(127, 0, 9, 1), Some(1))]);
         assert_eq!(directory.find(tcp("127.0.9.1:80")), Some(1));
         directory.set_holders([]);
         assert_eq!(directory.find(tcp("127.0.9.1:80")), None);
@@ -64,7 +73,7 @@ mod tests {
         directory.set_listeners(3, [tcp("0.0.0.0:80")].into());
         directory.set_listeners(1, [tcp("127.0.0.1:80")].into());
         assert_eq!(directory.find(tcp("127.0.0.1:80")), Some(2));
-        assert_eq!(directory.find(tcp("127.0.0.2:80")), Some(3));
+        assert_eq!(directory.find(tcp("192.0.2.1:80")), Some(3));
         assert_eq!(directory.find(tcp("127.0.0.1:81")), None);
         directory.set_listeners(2, BTreeSet::new());
         assert_eq!(directory.find(tcp("127.0.0.1:80")), Some(1));

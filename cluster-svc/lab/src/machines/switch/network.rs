@@ -110,9 +110,7 @@ impl Network {
     pub(super) fn refresh(&mut self) -> io::Result<()> {
         let mut directory = self.directory.borrow().clone();
         for (number, machine) in &mut self.machines {
-            let mut current = machine.namespaces.run(listeners::list)?;
-            // Nothing tells a UDP client from a server, except its port.
-            current.retain(|found| found.protocol == Protocol::Tcp || !found.is_ephemeral());
+            let current = machine.namespaces.run(listeners::list)?;
             machine.own_ports.retain(|known| !known.is_ephemeral());
             machine.own_ports.extend(&current);
             directory.set_listeners(*number, current);
@@ -130,7 +128,13 @@ impl Network {
             machine.drops.set(&machine.namespaces, Hook::CUT, drops)?;
             let readdressing = rules::readdressing(&machine.own_ports);
             machine.readdressing.set(&machine.namespaces, Hook::READDRESS, readdressing)?;
-            let routes = rules::routes(*number, &machine.own_ports, &directory, &outside);
+            let routes = rules::routes(
+                *number,
+                &machine.own_ports,
+                &directory,
+                &outside,
+                self.layout.shares_localhost,
+            );
             machine.routes.set(&machine.namespaces, Hook::ROUTE, routes)?;
         }
         Ok(())
@@ -196,15 +200,14 @@ impl Network {
         file.set_len(text.len() as u64)
     }
 
-    fn holders(&self) -> Vec<(Ipv4Addr, u16)> {
-        let mut holders = Vec::new();
+    fn holders(&self) -> Vec<(Ipv4Addr, Option<u16>)> {
+        let mut holders: Vec<_> = self.layout.role_addresses.iter().map(|ip| (*ip, None)).collect();
         let claims = claim_records::addresses(&self.shared_dir).unwrap_or_default();
         for node in &self.layout.nodes {
             let held = claims.iter().filter(|claim| claim.node == node.name);
             let held = held.filter_map(|claim| claim.effective_address().parse().ok());
             let own = held.chain(node.addresses.iter().copied());
-            let own = own.filter(|ip: &Ipv4Addr| ip.is_loopback() && *ip != Ipv4Addr::LOCALHOST);
-            holders.extend(own.map(|address| (address, node.number)));
+            holders.extend(own.map(|address| (address, Some(node.number))));
         }
         holders
     }
@@ -228,6 +231,8 @@ impl Network {
             }
             match self.runtime.block_on(async { self.relay.publish(*listener) }) {
                 Ok(task) => drop(self.published.insert(*listener, task)),
+                // Nothing tells a UDP client from a server, except its port.
+                Err(_) if listener.protocol == Protocol::Udp && listener.is_ephemeral() => {}
                 Err(error) => self.warn(format!(
                     "{} listens at {listener}, but clients on this computer do not reach it there: \
                      {error}",

@@ -23,6 +23,7 @@ use super::directory::Directory;
 use super::listeners::{Listener, Protocol};
 use super::namespaces::Namespaces;
 use super::rules::DOOR;
+use crate::print_line;
 
 const NOBODY: u32 = 65534;
 const BUFFER_BYTES: usize = 1 << 16;
@@ -186,10 +187,19 @@ impl Relay {
 
     /// `None` stands for this computer.
     fn find_node(&self, direction: Direction, destination: Listener) -> io::Result<Option<u16>> {
+        let node = self.directory.borrow().find(destination);
         if direction == Direction::Out {
+            // Such a connection would come back into the lab, past every cut.
+            let ip = *destination.address.ip();
+            if node.is_some() && !ip.is_loopback() && std::net::UdpSocket::bind((ip, 0)).is_ok() {
+                print_line!(
+                    "a node has connected to {destination}, which is an address of this computer \
+                     and not of a node or a role"
+                );
+                return Err(io::ErrorKind::ConnectionRefused.into());
+            }
             return Ok(None);
         }
-        let node = self.directory.borrow().find(destination);
         node.map(Some).ok_or_else(|| io::ErrorKind::ConnectionRefused.into())
     }
 

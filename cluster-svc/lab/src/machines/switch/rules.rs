@@ -45,10 +45,19 @@ pub(super) fn routes(
     own: &BTreeSet<Listener>,
     directory: &Directory,
     outside: &BTreeSet<Listener>,
+    shares_localhost: bool,
 ) -> Vec<Rule> {
     let outside = outside.iter().map(|listener| (*listener, GATEWAY));
-    let others = directory.listeners.iter().copied().chain(outside);
-    let (wildcards, exact): (Vec<_>, Vec<_>) = others
+    let inside = directory.listeners.iter().map(|&(mut listener, node)| {
+        if listener.is_wildcard() {
+            listener.address.set_ip(Ipv4Addr::LOCALHOST);
+        }
+        (listener, node)
+    });
+    let inside =
+        inside.filter(|(found, _)| shares_localhost || *found.address.ip() != Ipv4Addr::LOCALHOST);
+    let (wildcards, exact): (Vec<_>, Vec<_>) = inside
+        .chain(outside)
         .filter(|(listener, _)| !own.contains(listener) && !own.contains(&listener.to_wildcard()))
         .partition(|(listener, _)| listener.is_wildcard());
     let pin = |(listener, member): &(Listener, u16)| {
@@ -60,8 +69,11 @@ pub(super) fn routes(
     rules.extend(exact.iter().filter(|(_, member)| *member == GATEWAY).map(pin));
     // These connections are not pinned, so they break when the address moves.
     for (address, holder) in &directory.holders {
-        let send = holder.filter(|holder| *holder != node).map(Step::SendTo);
-        rules.push([Step::IsTo(*address)].into_iter().chain(send).chain([Step::Accept]).collect());
+        rules.push(match *holder {
+            None => vec![Step::IsTo(*address), Step::Drop],
+            Some(holder) if holder == node => vec![Step::IsTo(*address), Step::Accept],
+            Some(holder) => vec![Step::IsTo(*address), Step::SendTo(holder), Step::Accept],
+        });
     }
     rules.extend(exact.iter().filter(|(_, member)| *member != GATEWAY).map(pin));
     for listener in own.iter().filter(|listener| !listener.is_wildcard()) {
