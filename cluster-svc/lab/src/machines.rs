@@ -32,7 +32,6 @@ const SUBCOMMAND: &str = "machine";
 
 /// Runs `switch SOCKET SHARED_DIR` or `enter SOCKET NODE PROGRAM [ARGUMENT...]`. The process must
 /// have only one thread.
-#[must_use]
 pub fn main(arguments: &[OsString]) -> ExitCode {
     let result: io::Result<()> = match arguments {
         #[cfg(target_os = "linux")]

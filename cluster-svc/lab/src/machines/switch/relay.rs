@@ -1,6 +1,6 @@
 //! Carries TCP and UDP between the nodes and this computer. Traffic between nodes never comes here.
 
-use std::collections::BTreeMap;
+use std::collections::btree_map::{BTreeMap, Entry};
 use std::io::{self, IoSlice, IoSliceMut};
 use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4};
 use std::os::fd::{AsRawFd, OwnedFd};
@@ -154,10 +154,10 @@ impl Relay {
             let Ok(node) = self.find_node(direction, destination) else { continue };
 
             let key = (source, address, node);
-            if !flows.contains_key(&key) {
+            if let Entry::Vacant(entry) = flows.entry(key) {
                 let opened = self.open_flow(&listener, source, destination, node);
                 let Ok((flow, sender)) = opened else { continue };
-                flows.insert(key, Arc::clone(&flow));
+                entry.insert(Arc::clone(&flow));
                 replies.spawn(async move {
                     carry_replies(&flow, &sender, address, source).await;
                     key
