@@ -15,6 +15,7 @@ mod plot;
 mod registry_writes;
 mod report;
 mod scaling;
+mod separate_machines;
 mod simulator;
 mod startup_and_failover;
 mod verifier;
@@ -108,6 +109,7 @@ fn benchmarks() -> Vec<Benchmark> {
     [
         simulator::ROWS,
         startup_and_failover::ROWS,
+        separate_machines::ROWS,
         registry_writes::ROWS,
         call_latency::ROWS,
         dashboard::ROWS,

@@ -117,7 +117,7 @@ fn breakpoints_interrupt_nothing() {
     add_disk(&role);
     role.bring_online();
     let advice = role.cli(&["resource", "debug", "Thread"]);
-    let (_, rest) = advice.split_once("gdb -p ").expect("it names the process");
+    let (_, rest) = advice.split_once(" -p ").expect("it names the process");
     assert_uninterrupted(&role, || {
         let mut gdb = Command::new("gdb");
         gdb.args(["-q", "-batch", "-nx", "--readnever", "-p"]).args(rest.split_whitespace().next());

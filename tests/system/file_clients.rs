@@ -6,13 +6,14 @@ use crate::cluster_files::HELPERS;
 use crate::platforms::run;
 
 /// A role whose server is a Generic Application. The server answers while it holds the lock
-/// `running`, and its numbers are in the folder `data`.
+/// `running`, and its numbers are in the folder `data`, which all nodes share as they do `/var/lib`.
 ///
 /// `server COMMANDS` replaces the server with one that first runs the commands. In them, `$disk` is
 /// the role's disk. `scenario LINES...` runs the lines with real processes.
 const ROLE: &str = r#"
 cat >cluster.toml <<'END'
 cluster.timing = "lab"
+lab.shared = ["."]
 nodes = [{ name = "n1" }, { name = "n2" }, { name = "n3" }]
 client = { resource = "Server", command = "sh client.sh" }
 [[groups]]
@@ -72,21 +73,15 @@ fn scenario_fails_if_data_survives_outside_the_disk() {
         HELPERS,
         ROLE,
         r#"
-        finding="'Server' still has its data on n2, although it has never written to the role's disk"
         server 'ln -sfn $disk data'
         scenario 'kill n1' 'until Shop is Online on n2'
 
-        # A start-up log is not the data.
-        server 'mkdir -p data; date >>$disk/log; sleep 2'
-        fails scenario 'kill n1' 'until Shop is Online on n2'
-        grep "$finding" failure
-
-        # During a move, the server could have saved its data in that file, but not on an empty disk.
-        server 'mkdir -p data; date >>$disk/log; sleep 2'
-        scenario 'move Shop to n2' 'until Shop is Online on n2'
-        server 'mkdir -p data'
-        fails scenario 'move Shop to n2' 'until Shop is Online on n2'
-        grep "$finding" failure"#,
+        # A busy log on the disk is not the data, even if the scenario ends without quorum.
+        server 'mkdir -p data; head -c 5000 /dev/zero >>$disk/log'
+        fails scenario 'move Shop to n2' 'until Shop is Online on n2' 'kill n2' 'kill n3'
+        grep "'Server' still has a write after it was undone on the role's disk" failure
+        printf '%s\n' '[[accepted_findings]]' 'rule = "data-outside-disk"' 'reason = "it is elsewhere"' >>cluster.toml
+        shows 'Not checked: whether .Server. stores.*it is elsewhere' scenario 'move Shop to n2' 'until Shop is Online on n2'"#,
     ]);
 }
 

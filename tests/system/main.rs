@@ -32,6 +32,7 @@ mod json_output;
 mod lab_independence;
 mod listeners;
 mod metrics;
+mod node_files;
 mod node_networks;
 mod platforms;
 mod postgresql;

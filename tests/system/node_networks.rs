@@ -46,14 +46,14 @@ all_listen() { for n in 1 2 3; do eventually ask - tcp 127.1.0.$n; done; }
 "#;
 
 /// Runs all later commands of `cluster` as an ordinary user, who may be unable to read the build folder.
-const AS_ORDINARY_USER: &str = r#"
+pub(crate) const AS_ORDINARY_USER: &str = r#"
 mount -t tmpfs none /mnt
 mkdir /mnt/bin /mnt/project
 touch /mnt/bin/cluster
 mount --bind "$BUILT/cluster" /mnt/bin/cluster
-mv peer.py /mnt/project
+cp -r . /mnt/project
 cd /mnt/project
-chown 4711 .
+chown 4711:4711 .
 export HOME=$PWD XDG_STATE_HOME=$PWD/state TMPDIR=$PWD PATH=/usr/bin:/bin
 cluster() { setpriv --reuid 4711 --regid 4711 --clear-groups /mnt/bin/cluster "$@"; }
 "#;
@@ -166,13 +166,11 @@ fn nodes_reach_this_computer_and_publish_only_what_they_bind() {
         all_listen
         reaches n1 127.0.0.1 "$(hostname)"
         shows '^n3 ' on n2 cluster node list
+        # A computer that is offline refuses a datagram at once, and so does a node.
+        fails ask n1 udp 203.0.113.1
+        grep refused failure
         # The dashboard goes by the owner of a connection.
         shows 'uid:65534' on n1 bash -c 'exec 3<>/dev/tcp/127.0.0.1/7000; echo >&3; read -r <&3; nsenter -t 1 -n ss -tne'
-        cluster group create Real
-        cluster resource create IP --group Real --type 'IP Address' --param Address=192.0.2.7 --param SubnetMask=255.255.255.0 --param Interface=lo
-        fails cluster group online Real --wait
-        grep 'a separate node has none' failure
-        cluster group delete Real --force
         fails ask - tcp 192.0.2.1
         grep refused failure
         cluster down
@@ -198,6 +196,44 @@ fn nodes_reach_this_computer_and_publish_only_what_they_bind() {
         # Nobody has this address.
         fails ask - tcp 127.0.9.9
         cluster lab heal
+        cluster down"#,
+    ]);
+}
+
+#[requires(namespaces, ip, python, curl)]
+#[test]
+fn roles_are_reached_at_an_interface_of_this_computer_and_by_ipv6() {
+    run(&[
+        HELPERS,
+        r#"
+        get() { curl -sf --noproxy '*' -m "${2:-20}" "http://$1/host"; }
+        ip link add wire type veth peer other
+        ip address add 192.0.2.1/24 dev wire
+        ip link set wire up && ip link set other up
+        echo outside >host
+        python3 -m http.server --bind ::1 7002 &
+        cat >serve.sh <<'END'
+hostname >host
+python3 -m http.server --bind ::1 7001 &
+exec python3 -m http.server --bind 192.0.2.7 7000
+END
+        up --dir lab --nodes 3
+        cluster group create Real
+        cluster resource create IP --group Real --type 'IP Address' --param Address=192.0.2.7 --param SubnetMask=255.255.255.0 --param Interface=wire
+        cluster resource create App --group Real --type 'Generic Application' --param "CommandLine=sh $PWD/serve.sh"
+        cluster resource depend App '[IP]'
+        for node in n1 n2; do
+            cluster group move Real $node --wait
+            cluster group online Real --wait
+            shows 192.0.2.7 ip address show dev wire
+            eventually shows $node get 192.0.2.7:7000
+            eventually shows $node get '[::1]:7001'
+            shows $node cluster lab exec n3 curl -sf --noproxy '*' http://192.0.2.7:7000/host
+        done
+        shows outside cluster lab exec n1 curl -sf --noproxy '*' 'http://[::1]:7002/host'
+        cluster group offline Real --wait
+        fails shows 192.0.2.7 ip address show dev wire
+        fails shows NetworkProblems cluster lab show --json
         cluster down"#,
     ]);
 }

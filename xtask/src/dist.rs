@@ -195,7 +195,7 @@ fn make_deb(
     let mut md5sum = Command::new("find");
     md5sum.args(["usr", "-type", "f", "-exec", "md5sum", "{}", "+"]).current_dir(&package);
     write(&metadata.join("md5sums"), &stdout(&mut md5sum)?)?;
-    for script in ["preinst", "postrm"] {
+    for script in ["preinst", "postinst", "postrm"] {
         fs::copy(root().join("xtask/debian").join(script), metadata.join(script))?;
     }
     make_readable(&package)?;
@@ -227,6 +227,10 @@ fn required_glibc(prefix: &Path, target: &Target) -> Result<String> {
 fn adapt_to_debian(usr: &Path) -> Result<()> {
     fs::rename(usr.join("share/zsh/site-functions"), usr.join("share/zsh/vendor-completions"))?;
     fs::copy(root().join("xtask/debian/copyright"), usr.join("share/doc/wolfden/copyright"))?;
+    fs::copy(
+        root().join("xtask/debian/apparmor-profile"),
+        usr.join("lib/wolfden/apparmor-profile"),
+    )?;
     run(Command::new("gzip")
         .args(["--recursive", "--best", "--no-name"])
         .arg(usr.join("share/man")))?;

@@ -5,6 +5,7 @@
 
 pub(crate) mod command;
 pub(crate) mod cuts;
+pub mod disk_use;
 pub(crate) mod ledger;
 pub(crate) mod lookup;
 

@@ -77,12 +77,13 @@ use wolfden_server::startup::init_tracing;
 use wolfden_sim::fault::Fault;
 use wolfden_view::wait::{Baseline, Goal, Progress, Wait, timeout_error};
 
-pub use self::client::ClientFindings;
 use self::client::ClientSlot;
 pub use self::client::cuts::{cut_between_programs, runs_program};
 pub use self::client::lookup::{
-    PropertiesError, check_disk_use, client_disks, client_properties, offline_ms,
+    MovedData, PropertiesError, check_disk_use, client_disks, client_properties, moved_data,
+    offline_ms,
 };
+pub use self::client::{ClientFindings, disk_use};
 pub use self::description::check_nodes_and_subnets;
 pub use self::description::lab_file::LabFile;
 pub use self::detach::{DetachedLab, start_detached};
@@ -222,6 +223,12 @@ async fn run_until_signal(options: LabOptions) -> Result<(), LabError> {
         _ = interrupt.recv() => lab.abandon().await,
     }
     reported
+}
+
+/// The client that the lab in `directory` runs, if its file can be read.
+#[must_use]
+pub fn stored_client(directory: &std::path::Path) -> Option<wolfden_config::ClientCommand> {
+    folder::client_file::load(directory).ok()?
 }
 
 /// The folders with the contents of the disks of the lab in `directory`.
@@ -524,6 +531,12 @@ impl RunningLab {
     /// Runs the client of the lab's file, if it has one, until the lab stops.
     pub fn start_client(&self) {
         tokio::spawn(client::command::run(Arc::downgrade(&self.state), self.client.clone()));
+    }
+
+    /// Whether each node has its own network and host name.
+    #[must_use]
+    pub fn is_separate(&self) -> bool {
+        self.state.switch.get().is_some()
     }
 
     /// Waits until the client has made a new request, and has tried to read all its writes back.

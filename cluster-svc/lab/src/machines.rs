@@ -1,4 +1,4 @@
-//! Gives each node of a lab its own network and host name, with the namespaces of Linux.
+//! Gives each node of a lab its own network, host name and files, with the namespaces of Linux.
 //!
 //! One process, the *switch*, holds all namespaces. A node's monitors, Wine session and services
 //! start through `cluster machine enter`. The Cluster services stay on this computer's network, and
@@ -8,7 +8,7 @@
 //! |---|---|
 //! | `enter` | runs a program in a node's namespaces |
 //! | `switch` | the process that holds the namespaces, and carries the traffic |
-//! | `protocol` | what the lab and `enter` ask of the switch |
+//! | `protocol` | what the lab and the switch tell each other |
 
 #[cfg(target_os = "linux")]
 mod enter;
@@ -24,19 +24,20 @@ use std::process::{ExitCode, Stdio};
 use tokio::io::{AsyncBufReadExt, BufReader, Lines};
 use tokio::process::{Child, ChildStdout, Command};
 use tokio::sync::Mutex;
+use wolfden_os::machine_entry;
 
-use self::protocol::{Layout, Request};
+use self::protocol::{Folders, Layout};
 
 /// The internal subcommand whose arguments go to [`main`].
 const SUBCOMMAND: &str = "machine";
 
-/// Runs `switch SOCKET SHARED_DIR` or `enter SOCKET NODE PROGRAM [ARGUMENT...]`. The process must
+/// Runs `switch SOCKET FOLDERS` or `enter SOCKET NODE PROGRAM [ARGUMENT...]`. The process must
 /// have only one thread.
 pub fn main(arguments: &[OsString]) -> ExitCode {
     let result: io::Result<()> = match arguments {
         #[cfg(target_os = "linux")]
-        [verb, socket, shared_dir] if verb == "switch" => {
-            return switch::main(socket.as_ref(), shared_dir.as_ref());
+        [verb, socket, folders] if verb == "switch" => {
+            return switch::main(socket.as_ref(), &folders.to_string_lossy());
         }
         #[cfg(target_os = "linux")]
         [verb, socket, node, program, arguments @ ..] if verb == "enter" => {
@@ -59,6 +60,7 @@ pub(crate) fn entry(socket: &Path, node: &str) -> io::Result<Vec<String>> {
 /// The lab's handle to its switch.
 pub(crate) struct Switch {
     pub(crate) socket: PathBuf,
+    pub(crate) folders: Folders,
     /// The switch exits soon after its standard input has been closed.
     process: Mutex<Child>,
     /// The layout that the switch has. The lock keeps an older one from arriving last.
@@ -66,13 +68,13 @@ pub(crate) struct Switch {
 }
 
 impl Switch {
-    /// Starts a switch whose files are in `folder`. The lines are its warnings.
+    /// Starts a switch whose files are in `folder`. The lines are its notices.
     ///
     /// # Errors
     /// Why this computer cannot separate nodes.
     pub(crate) async fn start(
         folder: &Path,
-        shared_dir: &Path,
+        folders: Folders,
         layout: Layout,
     ) -> io::Result<(Switch, Lines<BufReader<ChildStdout>>)> {
         if !wolfden_os::extras::are_enabled() {
@@ -81,7 +83,8 @@ impl Switch {
         let socket = folder.join(".switch");
         let mut process = Command::new(wolfden_os::current_exe()?)
             .args([SUBCOMMAND, "switch"])
-            .args([&socket, shared_dir])
+            .arg(&socket)
+            .arg(serde_json::to_string(&folders)?)
             .current_dir("/")
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
@@ -94,9 +97,22 @@ impl Switch {
             Some(protocol::READY) => {}
             failure => return Err(io::Error::other(failure.unwrap_or("the switch has exited"))),
         }
-        let switch = Switch { socket, process: Mutex::new(process), layout: Mutex::default() };
+        let switch =
+            Switch { socket, folders, process: Mutex::new(process), layout: Mutex::default() };
         switch.set_layout(|| layout).await?;
         Ok((switch, lines))
+    }
+
+    /// The environment of a node's Cluster service; see [`machine_entry`].
+    pub(crate) fn variables(&self, node: &str) -> io::Result<Vec<(&'static str, OsString)>> {
+        let mut variables = vec![
+            (machine_entry::VARIABLE, entry(&self.socket, node)?.join("\n").into()),
+            (machine_entry::SWITCH_VARIABLE, self.socket.clone().into()),
+        ];
+        if !self.folders.private.is_empty() {
+            variables.push((machine_entry::FILES_VARIABLE, "1".into()));
+        }
+        Ok(variables)
     }
 
     /// Returns once the layout that `current` computes is in force.
@@ -106,7 +122,7 @@ impl Switch {
         if *known != layout {
             // If this call is cancelled, the switch may have either layout.
             *known = Layout::default();
-            self.send(Request::Layout(layout.clone())).await?;
+            self.send(protocol::LAYOUT, serde_json::to_string(&layout)?).await?;
             *known = layout;
         }
         Ok(())
@@ -114,7 +130,7 @@ impl Switch {
 
     /// Returns once every port on which a node listens now can be reached.
     pub(crate) async fn refresh(&self) -> io::Result<()> {
-        self.send(Request::Refresh).await
+        self.send(machine_entry::REFRESH, String::new()).await
     }
 
     pub(crate) async fn kill(&self) {
@@ -122,8 +138,9 @@ impl Switch {
         let _ = self.process.lock().await.kill().await;
     }
 
-    async fn send(&self, request: Request) -> io::Result<()> {
+    async fn send(&self, verb: &'static str, argument: String) -> io::Result<()> {
         let socket = self.socket.clone();
-        tokio::task::spawn_blocking(move || request.send(&socket).map(drop)).await?
+        let ask = move || machine_entry::ask(&socket, verb, &argument).map(drop);
+        tokio::task::spawn_blocking(ask).await?
     }
 }

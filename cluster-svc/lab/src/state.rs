@@ -98,6 +98,8 @@ pub(crate) struct LabState {
     pub(crate) service_command: Vec<OsString>,
     /// Where the nodes look for a program that has a relative path, in the form of `PATH`.
     pub(crate) program_path: OsString,
+    /// The folder of the lab's file, or else the one in which the lab was started.
+    pub(crate) project: PathBuf,
     /// The key of the lab's witness server, once that runs.
     pub(crate) witness_key: Mutex<Option<String>>,
     pub(crate) addresses: Addresses,
@@ -132,6 +134,8 @@ pub(crate) struct MutableState {
     pub(crate) remarks: Vec<String>,
     /// See [`LabView::network_problems`].
     pub(crate) network_problems: BTreeSet<String>,
+    /// See [`LabView::shared_folders`].
+    pub(crate) shared_folders: Vec<String>,
     /// The running library check, if any.
     pub(crate) checker: Option<CheckProcess>,
     /// The client of the lab's file, and whether one of its requests has succeeded. The error is that
@@ -279,8 +283,8 @@ impl LabState {
         let source = options.file.as_ref().map(|file| file.source.clone());
         let project = source.or(SourceFile::load(&folder.path)?);
         let project = project.and_then(|source| source.path.parent().map(Path::to_owned));
-        let program_path = project.into_iter().chain(std::env::current_dir());
-        let program_path = std::env::join_paths(program_path).unwrap_or_default();
+        let folders: Vec<PathBuf> = project.into_iter().chain(std::env::current_dir()).collect();
+        let program_path = std::env::join_paths(&folders).unwrap_or_default();
 
         let client = token
             .client_builder()
@@ -332,6 +336,7 @@ impl LabState {
             token,
             service_command,
             program_path,
+            project: folders.into_iter().next().unwrap_or_default(),
             witness_key: Mutex::default(),
             addresses,
             state: Mutex::new(state),
@@ -534,6 +539,7 @@ impl LabState {
         );
 
         let (sites, site_links) = site_views(&state.sites);
+        let private = self.switch.get().into_iter().flat_map(|switch| &switch.folders.private);
         LabView {
             url: self.url.clone(),
             directory: self.directory.display().to_string(),
@@ -547,6 +553,8 @@ impl LabState {
             site_links,
             switch: self.switch.get().map(|switch| switch.socket.display().to_string()),
             network_problems: state.network_problems.iter().cloned().collect(),
+            private_folders: private.map(|folder| folder.display().to_string()).collect(),
+            shared_folders: state.shared_folders.clone(),
             services: self.settings.services.keys().cloned().collect(),
             limitations: state.limitations(self.switch.get().is_some()),
             timed_out: false,

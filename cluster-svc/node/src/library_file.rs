@@ -41,7 +41,7 @@ pub fn is_present(dll_name: &str, node_dir: &Path, loaded: LibraryVersion) -> Op
     resmon::is_present(path.to_str()?, loaded)
 }
 
-fn find(dll_name: &str, node_dir: &Path) -> Option<PathBuf> {
+pub(crate) fn find(dll_name: &str, node_dir: &Path) -> Option<PathBuf> {
     if Path::new(dll_name).is_absolute() {
         Some(dll_name.into())
     } else if is_windows_dll(dll_name) {

@@ -16,6 +16,7 @@ mod fence_deadlines;
 mod generic_service_monitor_selection;
 pub mod library_findings;
 mod monitor_index;
+pub(crate) mod own_files;
 pub(crate) mod process;
 pub mod traces;
 mod watchdog_handle;

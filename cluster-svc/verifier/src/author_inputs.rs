@@ -5,21 +5,23 @@ use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::net::{Ipv4Addr, TcpListener};
 use std::path::Path;
-use std::process::Child;
+use std::process::{Child, Command};
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
 use resapi_sys_mock::property_list::{Description, Format};
 use rustix::process::{Pid, Signal, kill_process_group};
-use wolfden_api::names::{fold, same};
+use wolfden_api::names::{fold, node_variables, same};
 use wolfden_api::registry::{Value, ValueType};
 use wolfden_config::{Reference, Setting};
 use wolfden_instrumentation::protocol::TEST_DIR_VARIABLE;
 use wolfden_node::wine::standalone_session::StandaloneSession;
 use wolfden_os::lab_clock::Instant;
+use wolfden_os::node_folders::NodeFolders;
+use wolfden_os::programs::tethered_shell;
 
 use crate::LibraryTest;
-use crate::folders::{Folders, provider_disk};
+use crate::folders::{Folders, node_name, provider_disk};
 use crate::registry::provider_address;
 use crate::{error_text, usage_error};
 
@@ -244,34 +246,48 @@ pub(super) fn free_port() -> Result<u16> {
     listener.map(|address| address.port()).context("there is no free port")
 }
 
-/// The `--service` and `--before` commands of a case. They and their descendants are killed when
+/// A command that runs throughout each case.
+#[derive(Clone, Debug)]
+pub(super) struct Service {
+    pub(super) line: String,
+    /// It comes from `[lab.services]`. The verifier's nodes share one network, so it runs only as the
+    /// first node's.
+    pub(super) is_of_node: bool,
+}
+
+/// The services and the `--before` command of a case. They and their descendants are killed when
 /// this is dropped or this process dies.
 #[derive(Debug, Default)]
 pub(super) struct HelperCommands {
-    /// The `--service` command comes first.
+    /// The services come first.
     children: Vec<Child>,
     has_service: bool,
 }
 
 impl HelperCommands {
-    /// Starts the `service` command, then runs the `before` command to completion.
+    /// Starts the `services`, then runs the `before` command to completion.
     ///
     /// # Errors
     /// When a command cannot be started, or `before` does not exit with 0 in time.
     pub(super) fn launch(
-        service: Option<&str>,
+        services: &[Service],
         before: Option<&str>,
         folders: &Folders,
         wine: Option<&StandaloneSession>,
     ) -> Result<HelperCommands> {
         let mut commands = HelperCommands::default();
-        if let Some(line) = service {
-            commands.start(line, folders, wine)?;
+        for Service { line, is_of_node } in services {
+            let mut shell = tethered_shell(line);
+            if *is_of_node {
+                NodeFolders::new(&folders.root().join("services")).apply(&mut shell)?;
+                shell.envs(node_variables(&node_name(1)));
+            }
+            commands.start(shell, folders, wine)?;
             commands.has_service = true;
         }
 
         if let Some(line) = before {
-            commands.start(line, folders, wine)?;
+            commands.start(tethered_shell(line), folders, wine)?;
             if let Err(error) = commands.wait_for_last(line, BEFORE_TIMEOUT) {
                 let output = fs::read(folders.root().join(OUTPUT_FILE)).unwrap_or_default();
                 match String::from_utf8_lossy(&output).trim_end().lines().next_back() {
@@ -290,14 +306,13 @@ impl HelperCommands {
 
     fn start(
         &mut self,
-        line: &str,
+        mut command: Command,
         folders: &Folders,
         wine: Option<&StandaloneSession>,
     ) -> Result<()> {
         let output =
             File::options().create(true).append(true).open(folders.root().join(OUTPUT_FILE))?;
 
-        let mut command = wolfden_os::programs::tethered_shell(line);
         command
             .env(TEST_DIR_VARIABLE, folders.common())
             .env(DISK_VARIABLE, folders.disk(&provider_disk(1))?);
@@ -408,6 +423,10 @@ mod tests {
 
     use super::*;
 
+    fn given(line: &str) -> Service {
+        Service { line: line.to_owned(), is_of_node: false }
+    }
+
     fn folders() -> (tempfile::TempDir, Folders) {
         let root = tempfile::tempdir().expect("a folder");
         let folders = Folders::create(root.path()).expect("it is writable");
@@ -481,14 +500,14 @@ mod tests {
         let (_root, folders) = folders();
         let service = "echo here > $WOLFDEN_TEST_DIR/up; exec sleep 600";
         let before = "until test -s $WOLFDEN_TEST_DIR/up; do sleep 0.01; done";
-        let commands =
-            HelperCommands::launch(Some(service), Some(before), &folders, None).expect("both work");
+        let commands = HelperCommands::launch(&[given(service)], Some(before), &folders, None)
+            .expect("both work");
         assert_eq!(
             std::fs::read_to_string(folders.common().join("up")).expect("the service was first"),
             "here\n"
         );
         drop(commands);
-        let problem = HelperCommands::launch(None, Some("exit 3"), &folders, None)
+        let problem = HelperCommands::launch(&[], Some("exit 3"), &folders, None)
             .expect_err("3 is a failure");
         assert!(problem.to_string().contains("exit 3"), "{problem}");
     }
@@ -496,15 +515,16 @@ mod tests {
     #[test]
     fn commands_are_killed_on_pipe_close_and_time_out() {
         let (_root, folders) = folders();
-        let mut commands = HelperCommands::launch(Some("sleep 600 & wait"), None, &folders, None)
-            .expect("it starts");
+        let mut commands =
+            HelperCommands::launch(&[given("sleep 600 & wait")], None, &folders, None)
+                .expect("it starts");
         // The pipe also closes when this process is killed.
         drop(commands.children[0].stdin.take());
         assert_eq!(
             commands.children[0].wait().expect("a child of this process").signal(),
             Some(Signal::KILL.as_raw())
         );
-        commands.start("sleep 600", &folders, None).expect("it starts");
+        commands.start(tethered_shell("sleep 600"), &folders, None).expect("it starts");
         let problem =
             commands.wait_for_last("sleep 600", Duration::ZERO).expect_err("it takes longer");
         assert!(problem.to_string().contains("--service"), "{problem}");

@@ -8,13 +8,10 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use wolfden_os::node_folders::NodeFolders;
 use wolfden_os::node_paths::{self, NodePaths};
 use wolfden_os::searchable_dirs;
-
-use crate::sandbox::{Backup, Sandbox};
+use wolfden_project::sandbox::{Backup, Sandbox};
 
 /// The library's programs may run under other accounts.
 const FOLDER_MODE: u32 = 0o755;
-/// What a real Physical Disk keeps on its device.
-pub(super) const DISK_METADATA: [&str; 2] = [".reservation", ".signature"];
 
 /// Clones share the disks and their owner.
 #[derive(Clone)]

@@ -17,13 +17,13 @@ use wolfden_instrumentation::growth::Growth;
 use wolfden_instrumentation::protocol::{Activity, Fault, Finding, Kind, Running, Stack};
 use wolfden_instrumentation::rules::Rule;
 use wolfden_instrumentation::supervisor;
+use wolfden_project::sandbox::Sandbox;
 
 use super::control_cases::{READ_CODES, TYPE_READ_CODES, read_private_properties};
 use super::fixture::{CaseFixture, describe_status, quiet_timing};
 use super::footprint::{Footprint, removed_files};
 use super::instrumentation::{STOP_TIMEOUT, count, in_service, stack_of};
 use super::monitor_harness::Harness;
-use super::sandbox::Sandbox;
 use super::{Case, CaseResult, Skipped};
 
 /// What a call site holds must grow in this many consecutive rounds to count as a leak.

@@ -31,7 +31,6 @@ mod quorum_cases;
 mod registry;
 mod report;
 mod runner;
-mod sandbox;
 mod sanitizers;
 mod schedule_cases;
 mod subject;

@@ -432,15 +432,14 @@ impl<'a> Runner<'a> {
             write_lab_files(&folders.common(), files)
                 .context("the [lab] files cannot be written")?;
         }
-        let LibraryTest { service, before, .. } = self.options;
         let commands = HelperCommands::launch(
-            service.as_deref(),
-            before.as_deref(),
+            &self.subject.services,
+            self.options.before.as_deref(),
             &folders,
             self.hosting.wine.as_deref(),
         )?;
-        // A `--service` starts anew in each case, and its old files would mislead `--before`.
-        if service.is_none() {
+        // A service starts anew in each case, and its old files would mislead `--before`.
+        if self.subject.services.is_empty() {
             self.prepared = folders.save();
         }
         Ok((folders, commands))
@@ -511,6 +510,11 @@ impl<'a> Runner<'a> {
         self.not_checked.extend(self.subject.missing_providers.iter().map(|name| {
             format!("the resource together with '{name}', which the verifier does not start")
         }));
+        if self.subject.services.iter().any(|service| service.is_of_node) {
+            let text = "replication, because each of the file's services has run only once; use \
+                `cluster scenario run --real`";
+            self.not_checked.insert(text.into());
+        }
         let mut not_checked = Vec::from_iter(self.not_checked);
         let has_data = self.subject.client.as_ref().is_some_and(|client| !client.probe);
         if has_data && !self.findings.iter().any(LocatedFinding::is_error) {

@@ -13,8 +13,9 @@ use wolfden_config::{
 };
 use wolfden_instrumentation::rules::Rule;
 use wolfden_project::cluster_file::{ClusterFile, PROJECT_FILE};
+use wolfden_project::services::with_absolute_paths;
 
-use crate::author_inputs::{self, Property};
+use crate::author_inputs::{self, Property, Service};
 use crate::runner::CASES_ACROSS_ALL;
 use crate::{LibraryTest, all_cases, resolve_library_path, usage_error};
 
@@ -29,6 +30,8 @@ pub(super) struct Subject {
     pub(super) client: Option<ClientCommand>,
     /// The files of the `[lab]` table, if the properties refer to `[[lab folder]]`.
     pub(super) lab_files: Option<BTreeMap<String, String>>,
+    /// The commands of `--service`, or else those of `[lab.services]`.
+    pub(super) services: Vec<Service>,
     /// The findings that the file accepts.
     pub(super) accepted: Vec<AcceptedFinding>,
     /// The file's [`ClusterFile::warnings`].
@@ -62,6 +65,7 @@ impl Subject {
                 properties: Vec::new(),
                 client: None,
                 lab_files: None,
+                services: Vec::new(),
                 accepted: Vec::new(),
                 warnings: Vec::new(),
                 missing_providers: Vec::new(),
@@ -71,6 +75,9 @@ impl Subject {
         let given = author_inputs::parse_properties(options)?;
         subject.properties.retain(|own| !given.iter().any(|other| same(&other.name, &own.name)));
         subject.properties.extend(given);
+        if let Some(line) = options.service.clone() {
+            subject.services = vec![Service { line, is_of_node: false }];
+        }
         if let Some(command) = options.client.clone() {
             subject.client =
                 Some(ClientCommand { command, probe: options.probe, ..ClientCommand::default() });
@@ -123,6 +130,9 @@ impl Subject {
         let providers = group.providers_of(resource).into_iter();
         let providers = providers.filter(|provider| !is_supplied(provider.class()));
 
+        let project = std::path::absolute(path)?.parent().map(Path::to_owned).unwrap_or_default();
+        let service =
+            |line: &String| Service { line: with_absolute_paths(line, &project), is_of_node: true };
         let problems: Vec<_> = document.accepted_findings.iter().filter_map(check_names).collect();
         if !problems.is_empty() {
             return Err(file.error(&problems).into());
@@ -132,6 +142,7 @@ impl Subject {
             properties: resource.parameters.iter().map(property).collect(),
             client: document.client.clone().filter(|client| same(&client.resource, &name)),
             lab_files: uses_lab_folder.then(|| document.lab.files.clone()),
+            services: document.lab.services.values().map(service).collect(),
             accepted: document.accepted_findings.clone(),
             warnings: file.warnings(),
             missing_providers: providers.map(|provider| provider.name.clone()).collect(),

@@ -25,9 +25,10 @@ use wolfden_engine::state::properties::Timing;
 use wolfden_lab::{LabOptions, RunningLab};
 use wolfden_os::lab_clock::Instant;
 use wolfden_os::scratch_dir::ScratchDir;
+use wolfden_project::sandbox::DISK_METADATA;
 use wolfden_view::code_name;
 
-use super::folders::{DISK_METADATA, Folders, provider_disk};
+use super::folders::{Folders, provider_disk};
 use super::instrumentation::POLL_PAUSE;
 use super::monitor_harness::RESPONSE_TIMEOUT;
 use super::registry::provider_address;

@@ -230,10 +230,14 @@ pub struct Lab {
     /// unit of a Generic Service is named `services/NAME.service`.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub files: BTreeMap<String, String>,
-    /// Whether each node has its own network and host name, so that cuts separate its programs from
-    /// the others. By default, it has if there are `services`.
+    /// Whether each node has its own network and host name, and with a `client` its own files. The
+    /// default is true.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub separate: Option<bool>,
+    /// The folders that stay the same on all nodes, although a `client` gives each node its own
+    /// `/tmp`, home and project folder. A relative path starts at the file's folder.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub shared: Vec<String>,
     /// The shell commands of services that run on every node outside the cluster's control, by name.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub services: BTreeMap<String, String>,
@@ -246,7 +250,13 @@ impl Lab {
     /// See [`Lab::separate`].
     #[must_use]
     pub fn wants_separation(&self) -> bool {
-        self.separate.unwrap_or(!self.services.is_empty())
+        self.separate.unwrap_or(true)
+    }
+
+    /// Whether it states anything about the nodes' machines.
+    #[must_use]
+    pub fn describes_machines(&self) -> bool {
+        self.separate.is_some() || !self.shared.is_empty() || !self.services.is_empty()
     }
 
     /// Whether `name` can be a key of [`Lab::files`]: it is not hidden, and has no folder other

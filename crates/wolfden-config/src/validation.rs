@@ -297,6 +297,9 @@ impl Validator {
         if lab.spare_disks > Some(Lab::MAX_DISKS) {
             report("spare_disks", format!("spare_disks can be at most {}", Lab::MAX_DISKS));
         }
+        if lab.shared.iter().any(|folder| folder.trim().is_empty() || folder.contains("[[")) {
+            report("shared", "each entry of shared must be a plain path of a folder".to_owned());
+        }
         for (name, command) in &lab.services {
             if !Lab::is_file_name(name) || name.contains('/') {
                 let reason = "use a name without a slash or a leading dot";

@@ -60,12 +60,18 @@ pub fn file_system_type(path: &Path) -> Option<String> {
 #[must_use]
 pub fn mount_point_in(folder: &Path) -> Option<PathBuf> {
     let folder = folder.canonicalize().ok()?;
-    mounts().into_iter().map(|(point, _)| point).find(|point| point.starts_with(&folder))
+    mount_points().into_iter().find(|point| point.starts_with(&folder))
+}
+
+/// The mount points that this thread sees.
+#[must_use]
+pub fn mount_points() -> Vec<PathBuf> {
+    mounts().into_iter().map(|(point, _)| point).collect()
 }
 
 /// Each mount point, with the type of its file system.
 fn mounts() -> Vec<(PathBuf, String)> {
-    let table = read_proc("self/mounts").unwrap_or_default();
+    let table = read_proc("thread-self/mounts").unwrap_or_default();
     // Each line is `DEVICE MOUNT_POINT TYPE ...`, with an octal escape for a special character.
     let unescape = |path: &str| {
         let escapes = [("\\040", " "), ("\\011", "\t"), ("\\012", "\n"), ("\\134", "\\")];

@@ -23,8 +23,6 @@ use wolfden_config::ClientCommand;
 use wolfden_os::lab_clock::Instant;
 use wolfden_os::programs;
 
-use crate::disk_use::{DiskUse, Placement};
-
 /// The environment variable with the address that the resource depends on.
 pub const ADDRESS_VARIABLE: &str = "WOLFDEN_ADDRESS";
 
@@ -263,9 +261,6 @@ impl Client {
 /// and one each time that the resource has gone offline.
 pub struct ScenarioClient {
     pub command: ClientCommand,
-    /// The caller asks for its verdict after each check, because only the caller knows of Offline
-    /// calls.
-    pub disk_use: DiskUse,
     client: Option<Client>,
     /// Why the latest check failed. A fault may explain that, so the scenario continues.
     failure: Option<ClientError>,
@@ -278,7 +273,6 @@ impl ScenarioClient {
     #[must_use]
     pub fn new(command: ClientCommand) -> ScenarioClient {
         ScenarioClient {
-            disk_use: DiskUse::new(&command),
             command,
             client: None,
             failure: None,
@@ -291,31 +285,21 @@ impl ScenarioClient {
     ///
     /// # Errors
     /// Writes are lost, or the very first request fails.
-    pub fn check(
-        &mut self,
-        properties: &Properties,
-        placement: &Placement,
-    ) -> Result<(), ClientError> {
+    pub fn check(&mut self, properties: &Properties) -> Result<(), ClientError> {
         self.is_offline_checked = false;
         let Some(client) = &mut self.client else {
-            self.disk_use.before_write(placement);
             self.client = Some(Client::connect(&self.command, properties)?);
-            self.disk_use.after_acknowledgement();
             return Ok(());
         };
 
         *client = client.with_properties(properties);
         let acknowledged = client.acknowledged();
         let read = client.lost_writes();
-        self.disk_use.before_write(placement);
         self.failure = match read {
             Ok(lost) if lost.is_empty() => client.request().err(),
             Ok(lost) => return Err(ClientError::LostWrites { lost: lost.len(), acknowledged }),
             Err(failure) => Some(failure),
         };
-        if self.failure.is_none() {
-            self.disk_use.after_acknowledgement();
-        }
         Ok(())
     }
 
@@ -366,12 +350,15 @@ pub fn describe_write_while_offline(resource: &str) -> String {
 }
 
 /// The line that ends the report of a scenario that has passed with real code. `client` is the one
-/// that has made a request.
+/// that has made a request, and `has_host_names` says that each node had its own.
 #[must_use]
-pub fn describe_unchecked(client: Option<&ClientCommand>) -> String {
+pub fn describe_unchecked(client: Option<&ClientCommand>, has_host_names: bool) -> String {
     let text = match client {
         None => "whether the service works and keeps its data, because no [client] was run",
         Some(client) if client.probe => "whether data is lost, because the client is a probe",
+        Some(_) if has_host_names => {
+            "whether writes are flushed to the disk, because all nodes share this computer's page cache"
+        }
         Some(_) => crate::shared_computer::NOT_CHECKED,
     };
     format!("Not checked: {text}.")
@@ -493,7 +480,7 @@ mod tests {
             let line = format!("f() {{ cat {0} && echo $2 >>{0}; }}; f", file.display());
             let mut client = ScenarioClient::new(command(&line, probe));
 
-            client.check(&Properties::new(), &Placement::default()).expect("the server runs");
+            client.check(&Properties::new()).expect("the server runs");
             if !outlives_offline {
                 stop_server();
             }

@@ -9,8 +9,13 @@ pub const CUT_NOT_IMPOSED: &str = "cut-not-imposed";
 pub const CUT_SHORT: &str = "cut-short";
 /// The rule of a lab whose separate nodes were not connected as they should have been.
 const NETWORK_INCOMPLETE: &str = "network-incomplete";
+/// The rule of data in a role without a disk, on nodes that share their files.
+pub(crate) const FILES_SHARED: &str = "files-shared";
+/// The rule of data that should be on the role's disk.
+pub(crate) const DATA_OUTSIDE_DISK: &str = "data-outside-disk";
 /// The rules that `[[accepted_findings]]` can name besides the verifier's.
-pub const RULES: [&str; 3] = [CUT_NOT_IMPOSED, CUT_SHORT, NETWORK_INCOMPLETE];
+pub const RULES: [&str; 5] =
+    [CUT_NOT_IMPOSED, CUT_SHORT, NETWORK_INCOMPLETE, FILES_SHARED, DATA_OUTSIDE_DISK];
 
 /// What a report says about something that was not checked.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -41,7 +46,7 @@ impl CutPrograms {
         if *is_on_disk {
             return Unchecked::Note(text);
         }
-        let advice = "Run it in a lab on Linux, with `separate = true` under [lab]";
+        let advice = "Run it in a lab on Linux whose nodes are separate";
         judge(CUT_NOT_IMPOSED, &text, advice, accepted)
     }
 }

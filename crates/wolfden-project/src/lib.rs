@@ -4,6 +4,8 @@
 
 pub mod client;
 pub mod cluster_file;
-pub mod disk_use;
+pub mod data_location;
 pub mod gaps;
+pub mod sandbox;
+pub mod services;
 pub mod shared_computer;

@@ -7,7 +7,7 @@ use wolfden_api::RequestError;
 use wolfden_api::codes::win32;
 use wolfden_project::client::ClientError;
 use wolfden_project::cluster_file::FileError;
-use wolfden_project::disk_use::DataNotOnDisk;
+use wolfden_project::data_location::DataOutsideDisk;
 use wolfden_sim::scenario::SimError;
 
 use crate::WITHIN;
@@ -39,7 +39,7 @@ pub(crate) enum StepError {
     #[error("the client of '{resource}' reports a problem: {error}")]
     ClientUnsatisfied { resource: String, error: ClientError },
     #[error(transparent)]
-    DataNotOnDisk(#[from] DataNotOnDisk),
+    DataOutsideDisk(#[from] DataOutsideDisk),
     /// A line such as `App fails online` names a resource that runs real code.
     #[error("'{resource}' is controlled by its library; use 'fault' to override its behaviour")]
     NotSimulated { resource: String },

@@ -108,6 +108,7 @@ mod providers;
 mod resource_host;
 mod role;
 pub mod scenario;
+mod second_cluster;
 mod storm;
 
 pub use cluster::{Cluster, WITHIN};

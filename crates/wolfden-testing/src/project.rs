@@ -1,20 +1,20 @@
 //! A scenario's `setup` file: its roles run their real libraries, and its client checks them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::{Ipv4Addr, TcpListener};
 use std::path::{Path, PathBuf};
 
 use resapi_sys_mock::property_list::Description;
 use resmon::protocol::DESCRIBE_PRIVATE_PROPERTIES;
+use wolfden_api::Guid;
 use wolfden_api::built_in_types::{self, Class};
 use wolfden_api::names::{fold, same};
 use wolfden_api::object::Object;
-use wolfden_api::{EntryPointKind, Guid};
 use wolfden_config::{AcceptedFinding, Document, Group, NewCluster, Reference, ResourceType, plan};
 use wolfden_engine::state::{ClusterState, Command, ResourceState};
 use wolfden_project::client::{self, ADDRESS_VARIABLE, Properties, ScenarioClient};
 use wolfden_project::cluster_file::{ClusterFile, is_windows_file, write_lab_files};
-use wolfden_project::disk_use::Placement;
+use wolfden_project::data_location::{self, DataOutsideDisk};
 use wolfden_project::gaps::{CutPrograms, Unchecked};
 use wolfden_project::shared_computer;
 use wolfden_sim::scenario::script::{FileCluster, Setup};
@@ -24,11 +24,18 @@ use crate::Cluster;
 use crate::error::StepError;
 use crate::library::Library;
 use crate::providers::{self, DISK_TYPE};
+use crate::second_cluster::SecondCluster;
 
 /// The file's client, and what it has seen.
 pub(crate) struct ClientCheck {
     client: ScenarioClient,
-    resource: Guid,
+    pub(crate) resource: Guid,
+    /// The nodes on which the client has checked the resource.
+    nodes: BTreeSet<String>,
+    /// Whether the resource depended on a disk then.
+    has_disk: bool,
+    /// What is unknown about where the data is.
+    of_data: Option<Unchecked>,
     /// The library's description of the resource's properties, with their defaults.
     described: Option<Vec<Description>>,
     accepted: Vec<AcceptedFinding>,
@@ -101,8 +108,16 @@ impl Cluster {
         {
             let client = ScenarioClient::new(command);
             let accepted = document.accepted_findings;
-            self.client =
-                Some(ClientCheck { client, resource, described: None, accepted, cut: None });
+            self.client = Some(ClientCheck {
+                client,
+                resource,
+                nodes: BTreeSet::new(),
+                has_disk: false,
+                of_data: None,
+                described: None,
+                accepted,
+                cut: None,
+            });
         }
         Ok(())
     }
@@ -237,11 +252,32 @@ impl Cluster {
         if check.client.has_written_while_offline() {
             report.notes.push(client::OUTSIDE_SERVER.to_owned());
         }
-        match check.cut.as_ref().map(|cut| cut.judge(&check.accepted)) {
-            Some(Unchecked::Note(text)) => report.notes.push(format!("Not checked: {text}.")),
-            Some(Unchecked::Gap(text)) => report.add_gap(text),
-            None => {}
+        let cut = check.cut.as_ref().map(|cut| cut.judge(&check.accepted));
+        for unchecked in cut.into_iter().chain(check.of_data.clone()) {
+            match unchecked {
+                Unchecked::Note(text) => report.notes.push(format!("Not checked: {text}.")),
+                Unchecked::Gap(text) => report.add_gap(text),
+            }
         }
+    }
+
+    /// Judges why the client's data has survived on another node, if it has. This cluster must have
+    /// been shut down.
+    pub(crate) fn judge_moved_data(
+        &mut self,
+        set_up: impl FnOnce() -> Result<SecondCluster, String>,
+    ) -> Result<(), DataOutsideDisk> {
+        let Some(check) = self.client.as_mut() else { return Ok(()) };
+        if check.nodes.len() < 2 || check.client.command.probe {
+            return Ok(());
+        }
+        check.of_data = if check.has_disk {
+            data_location::judge_disks(&check.client.command, &check.accepted, set_up)?
+        } else {
+            let reason = "the nodes share this computer's files in virtual time";
+            Some(data_location::judge_shared_files(reason, &check.accepted))
+        };
+        Ok(())
     }
 
     fn notes(&self, has_passed: bool) -> Vec<String> {
@@ -269,7 +305,7 @@ impl Cluster {
         if has_passed && state.resources.keys().any(has_library) {
             let check = self.client.as_ref().filter(|check| check.client.has_run());
             let command = check.map(|check| &check.client.command);
-            notes.push(client::describe_unchecked(command));
+            notes.push(client::describe_unchecked(command, false));
         }
         notes
     }
@@ -296,20 +332,10 @@ impl Cluster {
         };
         let resource = self.cluster_state().resource_name(id);
 
-        if check.described.is_none() {
-            let (_, output) = self.try_control(&resource, DESCRIBE_PRIVATE_PROPERTIES, &[])?;
-            check.described = Some(Description::decode(&output));
-        }
-        let properties = self.client_properties(id, check.described.as_deref().unwrap_or_default());
-        let placement = Placement { owner: node.clone(), disks: self.disks_of(id) };
-        if let Err(error) = check.client.check(&properties, &placement) {
-            return Err(StepError::Client { resource, node, error });
-        }
-
-        if self.calls(&resource).iter().any(|call| call.entry == EntryPointKind::Offline.name()) {
-            check.client.disk_use.note_offline();
-        }
-        Ok(check.client.disk_use.verdict()?)
+        let properties = self.client_properties(check)?;
+        check.nodes.insert(node.clone());
+        check.has_disk = !self.disks_of(id).is_empty();
+        check.client.check(&properties).map_err(|error| StepError::Client { resource, node, error })
     }
 
     /// Whether a resource and the libraries that it depends on have finished going offline on every
@@ -332,7 +358,18 @@ impl Cluster {
         resource.is_some_and(|found| found.state == ResourceState::Offline) && !is_anything_running
     }
 
-    fn client_properties(&self, id: Guid, described: &[Description]) -> Properties {
+    pub(crate) fn client_properties(
+        &mut self,
+        check: &mut ClientCheck,
+    ) -> Result<Properties, StepError> {
+        let id = check.resource;
+        if check.described.is_none() {
+            let resource = self.cluster_state().resource_name(id);
+            let (_, output) = self.try_control(&resource, DESCRIBE_PRIVATE_PROPERTIES, &[])?;
+            check.described = Some(Description::decode(&output));
+        }
+        let described = check.described.as_deref().unwrap_or_default();
+
         let state = self.cluster_state();
         let key = state.hive.key(&Object::Resource(id).parameters_key());
         let values = key.iter().flat_map(|key| key.values());
@@ -346,11 +383,11 @@ impl Cluster {
         if let Some(address) = providers.find_map(|provider| host.mapped_addresses.get(&provider)) {
             properties.insert(ADDRESS_VARIABLE.to_owned(), address.to_string().into());
         }
-        properties
+        Ok(properties)
     }
 
     /// The folders of the disks that a resource depends on.
-    fn disks_of(&self, id: Guid) -> Vec<PathBuf> {
+    pub(crate) fn disks_of(&self, id: Guid) -> Vec<PathBuf> {
         let disks = &self.host.borrow().disks;
         let providers = providers_of(self.cluster_state(), id).into_iter();
         providers.filter(|id| disks.contains(*id)).map(|id| disks.contents(id)).collect()

@@ -37,7 +37,7 @@ use wolfden_project::cluster_file::ClusterFile;
 use wolfden_sim::fault::{self, Behaviour};
 use wolfden_sim::scenario::log_entry::Entry;
 use wolfden_sim::scenario::script::{
-    AdminCommand, AdminRequest, ClusterLoader, Condition, LoadedCluster, Moment, Setup,
+    AdminCommand, AdminRequest, ClusterLoader, Condition, LoadedCluster, Moment, Script, Setup,
 };
 use wolfden_sim::scenario::{self, RunHistory, Runner, SimError, SimRunner};
 use wolfden_view::admin_command::assignments;
@@ -48,6 +48,7 @@ pub use wolfden_sim::scenario::{Failure, Report, Verdict};
 use crate::error::StepError;
 pub use crate::library::{Library, LoadError};
 use crate::providers::{ADDRESS_TYPE, DISK_TYPE};
+use crate::second_cluster::SecondCluster;
 use crate::{Cluster, Fault, storm};
 
 const DIR_PLACEHOLDER: &str = "{dir}";
@@ -105,9 +106,14 @@ pub fn run(text: &str, libraries: &[Library], real_time_limit: Duration) -> Repo
 /// Runs a scenario with additional options. The log of a storm is not compared.
 #[must_use]
 pub fn run_with(text: &str, libraries: &[Library], options: &Options) -> Report {
-    let mut cluster = Cluster::unformed().real_time_limit(options.real_time_limit);
-    cluster.host.borrow_mut().libraries = libraries.to_vec();
-    cluster.host.borrow_mut().allowed_calls.clone_from(&options.allowed_calls);
+    let new_cluster = || {
+        let cluster = Cluster::unformed().real_time_limit(options.real_time_limit);
+        cluster.host.borrow_mut().libraries = libraries.to_vec();
+        cluster.host.borrow_mut().allowed_calls.clone_from(&options.allowed_calls);
+        cluster
+    };
+    let mut cluster = new_cluster();
+    let mut parsed = Script::default();
     if options.records_history {
         cluster.runner.record_history();
     }
@@ -120,6 +126,7 @@ pub fn run_with(text: &str, libraries: &[Library], options: &Options) -> Report 
         },
         |script| {
             cluster.runner.transcript_mut().watch_setup(script);
+            parsed.clone_from(script);
             LibraryRunner::new(&mut cluster)
         },
     );
@@ -141,6 +148,8 @@ pub fn run_with(text: &str, libraries: &[Library], options: &Options) -> Report 
     let mut end = cluster.shut_down();
     if report.verdict == Verdict::Passed {
         end = end.and_then(|()| cluster.finish_client());
+        let set_up = || SecondCluster::start(new_cluster(), &parsed);
+        end = end.and_then(|()| Ok(cluster.judge_moved_data(set_up)?));
     }
     if let Err(error) = end {
         report.failures.push(Failure::at(last_line, format!("at the end: {error}")));

@@ -46,6 +46,12 @@ pub struct LabView {
     /// that was taken on this computer.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub network_problems: Vec<String>,
+    /// The folders that each node has for itself. Its changes are in `NODE/files` in the lab's folder.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub private_folders: Vec<String>,
+    /// Why the nodes share some of those after all.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub shared_folders: Vec<String>,
     /// The names of the services that run on every node.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub services: Vec<String>,

@@ -135,7 +135,7 @@ for language in c cpp rust; do
     fi
     check "$erase" 'acknowledged writes are missing'
     check "$discard" 'does not print'
-    check "s|\"numbers\"|\"$PWD/numbers\"|" "never written to the role's disk"
+    check "s|\"numbers\"|\"$PWD/numbers\"|" "undone on the role's disk"
     cd ../..
 done"#;
 
@@ -235,6 +235,14 @@ verify 'damage while online' >report && exit 1
 grep 'error: when the server of --service is killed, IsAlive still succeeds' report
 printf '#!/bin/sh\ntest $1 != IsAlive || %s read\n' "$client" >agent.sh
 verify 'damage while online' | grep 'no problems found'
+cat >services.toml <<END
+nodes = [{ name = "n1" }]
+client = { resource = "Agent", command = "$client" }
+lab.services.sample = "./sample-server 127.0.9.77 7400"
+groups = [{ name = "Role", resources = [{ name = "Agent", type = "Generic Script", parameters.ScriptFilepath = "./agent.sh" }] }]
+END
+cluster dll test services.toml --type "Generic Script" --before "until $client read; do sleep 0.1; done" --only 'online and offline' >report
+grep 'no problems found' report && grep "each of the file's services has run only once" report
 
 ./sample-server 127.0.9.77 7400 &
 trap "kill $!" EXIT

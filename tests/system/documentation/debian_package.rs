@@ -25,10 +25,12 @@ printf 'Package: other\nVersion: 1\nArchitecture: all\nMaintainer: nobody\nDescr
 echo other >/tmp/other/usr/bin/cluster
 dpkg-deb --build /tmp/other /tmp/other.deb
 dpkg --force-overwrite --install /tmp/other.deb
+mkdir -p /etc/apparmor.d/abi && touch /etc/apparmor.d/abi/4.0
 # Images of containers are told to leave out manual pages and guides.
 dpkg --path-include='*' --install /tmp/wolfden.deb
 test "$(cat /usr/bin/cluster.graphviz)" = other
 test -z "$(dpkg --verify wolfden)"
+grep "^profile wolfden $(readlink -f /usr/bin/cluster) " /etc/apparmor.d/wolfden
 test -z "$(find /usr/lib/wolfden /usr/share/doc/wolfden ! -perm -o=r)"
 test -s /usr/share/man/man1/cluster.1.gz -a -s /usr/share/zsh/vendor-completions/_cluster
 
@@ -47,6 +49,7 @@ dpkg --compare-versions "$(grep -oP 'libc6 \(>= \K[^)]+' <<<"$depends")" ge "$ne
 
 dpkg --purge wolfden
 test "$(cat /usr/bin/cluster)" = other
+test ! -L /etc/apparmor.d/wolfden
 test ! -e /usr/lib/wolfden -a ! -L /usr/local/share/powershell/Modules/FailoverClusters"#;
 
 fn scripts_dir() -> PathBuf {

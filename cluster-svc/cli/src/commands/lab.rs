@@ -366,6 +366,14 @@ fn format_lab(lab: &LabView) -> String {
     if lab.switch.is_some() {
         machines += "Each node has its own network and host name.\n";
     }
+    if !lab.private_folders.is_empty() {
+        machines += &format!(
+            "Each node keeps its changes to {} in {}/NODE/files.\n",
+            lab.private_folders.join(", "),
+            lab.directory
+        );
+        machines.extend(lab.shared_folders.iter().map(|text| format!("But {text}.\n")));
+    }
     if !lab.services.is_empty() {
         machines += &format!("Services of every node: {}.\n", lab.services.join(", "));
     }

@@ -13,13 +13,14 @@ use tokio::signal::unix::{SignalKind, signal};
 use tokio::task::spawn_blocking;
 use tokio::time::timeout;
 use wolfden_config::ClientCommand;
-use wolfden_lab::PropertiesError;
+use wolfden_lab::disk_use::{self, DiskUse, Placement};
+use wolfden_lab::{MovedData, PropertiesError};
 use wolfden_os::searchable_dirs;
 use wolfden_project::client::{Client, describe_write_while_offline};
-use wolfden_project::disk_use::{self, DiskUse, Placement};
+use wolfden_project::data_location::judge_shared_files;
 use wolfden_project::gaps::{self, Unchecked};
 use wolfden_project::shared_computer;
-use wolfden_view::lab_client::ClientView;
+use wolfden_view::lab_client::{ClientKind, ClientView};
 
 use crate::error::CliError;
 use crate::session::Session;
@@ -127,12 +128,14 @@ pub(super) async fn run(session: &Session, command: &ClientCommand) -> Result<()
     check_data(session, &view.owner_group, !summary.lost.is_empty()).await?;
     ensure!(!is_interrupted, "{resource} does not answer, so its last writes were not checked");
     wolfden_lab::check_disk_use(&session.client, &mut disk_use).await?;
-    check_cuts(session, &view.owner_group, began).await
+    let with_data = (!command.probe).then_some(resource.as_str());
+    check_gaps(session, &view.owner_group, with_data, began).await
 }
 
 /// The verdict on what the lab's own client has seen.
 pub(super) async fn judge(session: &Session, client: Option<ClientView>) -> Result<()> {
-    let Some(ClientView { group, lost, error, data_not_on_disk, acknowledged, .. }) = client else {
+    let Some(ClientView { group, lost, error, data_not_on_disk, acknowledged, kind, .. }) = client
+    else {
         let advice = "add a [client] table to its file, or use `cluster lab client RESOURCE --client COMMAND`";
         bail!(CliError::Unjudged(format!(
             "could not judge the lab, which has no client; {advice}"
@@ -148,18 +151,33 @@ pub(super) async fn judge(session: &Session, client: Option<ClientView>) -> Resu
     if acknowledged == 0 {
         bail!(CliError::Unjudged(format!("could not judge {group}, which has not answered yet")));
     }
-    check_cuts(session, &group, 0).await
+    let file = session.client.lab().await.ok().map(|lab| PathBuf::from(lab.directory));
+    let command = file.and_then(|directory| wolfden_lab::stored_client(&directory));
+    let with_data = command.filter(|_| kind == ClientKind::Command).map(|command| command.resource);
+    check_gaps(session, &group, with_data.as_deref(), 0).await
 }
 
-/// Fails if a cut since this time of the history should have separated programs, or if the network of
-/// separate nodes was incomplete.
-async fn check_cuts(session: &Session, group: &str, since: u64) -> Result<()> {
+/// Fails if the nodes have had more in common than real ones, in a way that has mattered since this
+/// time of the history. `with_data` is the resource of a client that stores data.
+async fn check_gaps(
+    session: &Session,
+    group: &str,
+    with_data: Option<&str>,
+    since: u64,
+) -> Result<()> {
     let Ok(lab) = session.client.lab().await else { return Ok(()) };
     let cut = wolfden_lab::cut_between_programs(&session.client, Some(group), since).await?;
     // The lab may run on another computer, or under another account.
     let accepted = wolfden_lab::accepted_findings(Path::new(&lab.directory)).unwrap_or_default();
     let problems = lab.network_problems.iter().map(|text| gaps::judge_network(text, &accepted));
-    for unchecked in problems.chain(cut.map(|cut| cut.judge(&accepted))) {
+    let mut found: Vec<Unchecked> = problems.chain(cut.map(|cut| cut.judge(&accepted))).collect();
+    if let Some(resource) = with_data
+        && let Some(MovedData::WithSharedFiles(reason)) =
+            wolfden_lab::moved_data(&session.client, group, resource, since).await?
+    {
+        found.push(judge_shared_files(&reason, &accepted));
+    }
+    for unchecked in found {
         match unchecked {
             Unchecked::Note(text) => eprintln!("Not checked: {text}."),
             Unchecked::Gap(text) => bail!(CliError::Unjudged(text)),
@@ -170,7 +188,8 @@ async fn check_cuts(session: &Session, group: &str, since: u64) -> Result<()> {
 
 /// Fails if the role `group` has lost writes, and warns of data that a real failover may lose.
 async fn check_data(session: &Session, group: &str, has_lost: bool) -> Result<()> {
-    let directory = session.client.lab().await.ok().map(|lab| PathBuf::from(lab.directory));
+    let lab = session.client.lab().await.ok().filter(|lab| lab.switch.is_none());
+    let directory = lab.map(|lab| PathBuf::from(lab.directory));
     let disks = directory.as_deref().map(wolfden_lab::disks_of).unwrap_or_default();
     if let Some(text) = shared_computer::data_named_after_host(disks) {
         eprintln!("warning: {text}");

@@ -17,6 +17,7 @@
 //! | `file_client` | judges what the client of the `setup` file sees |
 //! | `observations` | what really ran, from the lab's history |
 //! | `notice_listener` | records the nodes' notices |
+//! | `second_lab` | whether the data is on the role's disk |
 //! | `single_host_invariant` | no resource on two nodes |
 //! | `unsupported_steps` | what only the simulator can run |
 
@@ -27,6 +28,7 @@ mod file_client;
 mod lab_client;
 mod notice_listener;
 mod observations;
+mod second_lab;
 mod setup;
 mod single_host_invariant;
 pub(super) mod unsupported_steps;
@@ -44,13 +46,14 @@ use wolfden_api::{Millis, RequestError, Time, Witness};
 use wolfden_config::AcceptedFinding;
 use wolfden_engine::NetworkLayout;
 use wolfden_engine::state::properties::{Profile, Timing};
-use wolfden_lab::{LabFile, LabOptions, Overrides, RunningLab};
+use wolfden_lab::{LabFile, LabOptions, MovedData, Overrides, RunningLab};
 use wolfden_node::clock::Clock;
 use wolfden_os::lab_clock::LabClock;
 use wolfden_os::private_files;
 use wolfden_os::scratch_dir::ScratchDir;
 use wolfden_project::client::describe_unchecked;
 use wolfden_project::cluster_file::ClusterFile;
+use wolfden_project::data_location;
 use wolfden_project::gaps::{self, CutPrograms, Unchecked};
 use wolfden_project::shared_computer;
 use wolfden_sim::fault::Fault;
@@ -64,6 +67,7 @@ use wolfden_view::wait::Wait;
 use self::file_client::FileClient;
 use self::lab_client::LabClient;
 use self::notice_listener::NoticeListener;
+use self::second_lab::SecondLab;
 use self::single_host_invariant::SingleHostCheck;
 use crate::error::PathContext;
 
@@ -114,24 +118,52 @@ pub(crate) fn run_real(script: &Script, options: &RealOptions) -> Result<RealRep
     let mut failures = run_script(script, &mut runner);
     runner.close();
 
-    if failures.is_empty()
-        && let Some(Err(error)) = runner.file_client.as_ref().map(FileClient::finish)
-    {
-        failures
-            .push(Failure::at(script.steps.last().map_or(1, |step| step.line), error.to_string()));
+    let fail_at_end =
+        |text: String| Failure::at(script.steps.last().map_or(1, |step| step.line), text);
+    let mut of_data = None;
+    if let Some(client) = runner.file_client.as_ref().filter(|_| failures.is_empty()) {
+        match (client.finish(), &runner.moved_data) {
+            (Err(error), _) => failures.push(fail_at_end(error.to_string())),
+            (Ok(()), Some(MovedData::WithDisks(disks)))
+                if second_lab::has_users_disk(&runner.directory, disks) =>
+            {
+                failures.extend(client.data_not_on_disk.clone().map(fail_at_end));
+                let text =
+                    "whether all data is on the role's disk, which is outside the lab's folder";
+                of_data = Some(Unchecked::Note(text.to_owned()));
+            }
+            (Ok(()), Some(MovedData::WithDisks(_))) => {
+                let set_up = || SecondLab::start(script, options, &client.command.resource);
+                match data_location::judge_disks(&client.command, &runner.accepted, set_up) {
+                    Ok(unchecked) => of_data = unchecked,
+                    Err(finding) => failures.push(fail_at_end(format!("at the end: {finding}"))),
+                }
+            }
+            (Ok(()), Some(MovedData::WithSharedFiles(reason))) => {
+                of_data = Some(data_location::judge_shared_files(reason, &runner.accepted));
+            }
+            (Ok(()), None) => {}
+        }
     }
 
+    // This hears of a signal that has ended the second lab.
+    runner.runtime.block_on(async { tokio::time::sleep(Duration::from_millis(1)).await });
+
     let mut report = Report::from_runner(failures, &runner);
-    let named = shared_computer::data_named_after_host(wolfden_lab::disks_of(&runner.directory));
-    report.notes.extend(named.map(|text| format!("warning: {text}")));
+    if !runner.is_separate {
+        let named =
+            shared_computer::data_named_after_host(wolfden_lab::disks_of(&runner.directory));
+        report.notes.extend(named.map(|text| format!("warning: {text}")));
+    }
     if report.verdict == Verdict::Passed {
         match &runner.file_client {
-            Some(client) => report.notes.extend(client.notes()),
-            None => report.notes.extend(script.has_file().then(|| describe_unchecked(None))),
+            Some(client) => report.notes.extend(client.notes(runner.is_separate)),
+            None => report.notes.extend(script.has_file().then(|| describe_unchecked(None, false))),
         }
         let problems = runner.network_problems.iter();
         let problems = problems.map(|text| gaps::judge_network(text, &runner.accepted));
-        for unchecked in problems.chain(runner.cut.iter().map(|cut| cut.judge(&runner.accepted))) {
+        let cuts = runner.cut.iter().map(|cut| cut.judge(&runner.accepted));
+        for unchecked in problems.chain(cuts).chain(of_data) {
             match unchecked {
                 Unchecked::Note(text) => report.notes.push(format!("Not checked: {text}.")),
                 Unchecked::Gap(text) => report.add_gap(text),
@@ -158,6 +190,11 @@ struct RealRunner {
     cut: Option<CutPrograms>,
     /// Those of the lab at the end of the script.
     network_problems: Vec<String>,
+    /// It is known at the end of the script.
+    moved_data: Option<MovedData>,
+    is_separate: bool,
+    /// False if the caller makes its own requests.
+    runs_client: bool,
     /// Removes `directory`; `None` if that is to be kept.
     _scratch: Option<ScratchDir>,
     clock: Clock,
@@ -261,6 +298,9 @@ impl RealRunner {
             has_programs: false,
             cut: None,
             network_problems: Vec::new(),
+            moved_data: None,
+            is_separate: false,
+            runs_client: true,
             _scratch: scratch,
             clock,
             began_at: None,
@@ -349,12 +389,19 @@ impl RealRunner {
         }
 
         let file = LabFile::new(file, Overrides::default())?;
-        self.file_client = file.document.client.clone().map(FileClient::new);
+        self.file_client =
+            file.document.client.clone().filter(|_| self.runs_client).map(FileClient::new);
         self.has_programs |= !file.document.lab.services.is_empty();
         self.accepted.clone_from(&file.document.accepted_findings);
         self.timing = file.document.cluster.timing.unwrap_or(Timing::Real);
         self.start_lab(LabOptions { file: Some(file), ..LabOptions::default() })?;
-        self.run_step(async |cluster| cluster.running_lab().map(RunningLab::start_client))
+        let lab = self.cluster.running_lab()?;
+        self.is_separate = lab.is_separate();
+        if self.runs_client {
+            let _context = self.runtime.enter();
+            lab.start_client();
+        }
+        Ok(())
     }
 
     /// Runs a step that needs the client of the `setup` file, if there is one.
@@ -556,6 +603,12 @@ impl Runner for RealRunner {
                 .run_step(async |cluster| cluster.find_cut_programs(resource.as_deref()).await)?;
             let lab = self.run_step(async |cluster| Ok(cluster.client.lab()?.lab().await?))?;
             self.network_problems = lab.network_problems;
+        }
+        if let Some(client) = self.file_client.as_ref().filter(|client| !client.command.probe) {
+            let (group, resource) = (client.group.clone(), client.command.resource.clone());
+            self.moved_data = self.run_step(async |cluster| {
+                Ok(wolfden_lab::moved_data(cluster.client.lab()?, &group, &resource, 0).await?)
+            })?;
         }
         Ok(())
     }

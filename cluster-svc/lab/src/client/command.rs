@@ -11,9 +11,9 @@ use wolfden_client::rest;
 use wolfden_config::ClientCommand;
 use wolfden_node::clock::Clock;
 use wolfden_project::client::{Client, ClientError, Properties, describe_write_while_offline};
-use wolfden_project::disk_use::{DiskUse, Placement};
 use wolfden_view::lab_client::ClientKind;
 
+use super::disk_use::{DiskUse, Placement};
 use super::lookup::{check_disk_use, client_disks, client_properties, offline_ms};
 use super::{ClientSlot, LOOKUP_INTERVAL, LabClient};
 use crate::state::LabState;

@@ -1,6 +1,6 @@
 //! What a client needs to know about its resource, from the cluster.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 use std::path::PathBuf;
 
 use wolfden_api::built_in_types::Class;
@@ -8,9 +8,10 @@ use wolfden_api::rpc::Kind;
 use wolfden_client::rest;
 use wolfden_history::RoleStatus;
 use wolfden_project::client::{ADDRESS_VARIABLE, Properties};
-use wolfden_project::disk_use::{DataNotOnDisk, DiskUse};
 use wolfden_view::ResourceView;
 use wolfden_view::states::{NodeState, ResourceState};
+
+use super::disk_use::{DataNotOnDisk, DiskUse};
 
 /// For how many milliseconds a resource and the programs that it depends on have been offline on every
 /// node; `None` unless that is certain.
@@ -89,6 +90,45 @@ pub async fn client_disks(
     let mut disks = cluster.disks().await?;
     disks.retain(|disk| disk.resource.as_ref().is_some_and(is_provider));
     Ok(disks.into_iter().map(|disk| disk.path.into()).collect())
+}
+
+/// Why a client's data may have survived a failover that it would not survive on real nodes.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum MovedData {
+    /// The resource depends on the disks with these folders, but may store its data elsewhere.
+    WithDisks(Vec<PathBuf>),
+    /// It depends on none, and this says which files the nodes share.
+    WithSharedFiles(String),
+}
+
+/// `None` if the role has stayed on one node from `since` on, in the history's time, or if it has no
+/// disk and its nodes have their own files.
+///
+/// # Errors
+/// The lab does not answer.
+pub async fn moved_data(
+    lab: &rest::Client,
+    group: &str,
+    resource: &str,
+    since: u64,
+) -> Result<Option<MovedData>, rest::Error> {
+    let history = lab.history().await?;
+    let Some(role) = history.role(group) else { return Ok(None) };
+    let spans = role.spans.iter().filter(|span| span.state.is_up() && span.to >= since);
+    if spans.flat_map(|span| &span.node).collect::<BTreeSet<&String>>().len() < 2 {
+        return Ok(None);
+    }
+    match client_disks(lab, resource).await {
+        Ok(disks) if !disks.is_empty() => return Ok(Some(MovedData::WithDisks(disks))),
+        // Without a node to ask, the role's disks stand for the resource's.
+        Err(_) if !role.disks.is_empty() => return Ok(Some(MovedData::WithDisks(Vec::new()))),
+        Ok(_) | Err(_) => {}
+    }
+
+    let view = lab.lab().await?;
+    let all = || "the nodes share this computer's files".to_owned();
+    let reason = view.shared_folders.into_iter().next();
+    Ok(reason.or(view.private_folders.is_empty().then(all)).map(MovedData::WithSharedFiles))
 }
 
 /// Tells `disk_use` whether its resource may have been offline, and returns its verdict.

@@ -64,7 +64,7 @@ impl LabFile {
         }
 
         // The lab then says if it needs a restart for this.
-        if previous.lab.wants_separation() || !previous.lab.services.is_empty() {
+        if previous.lab.describes_machines() {
             document.lab.separate = Some(document.lab.wants_separation());
         }
 

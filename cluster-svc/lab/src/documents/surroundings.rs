@@ -22,7 +22,7 @@ use crate::state::LabState;
 
 /// The folder of [`Lab::files`], as a document names it.
 const SHARED_FOLDER: &str = "[[lab folder]]/shared/";
-const MACHINES_NEED_RESTART: &str = "the lab: separate and services are read from its own \
+const MACHINES_NEED_RESTART: &str = "the lab: separate, shared and services are read from its own \
      file when it starts; run `cluster down`, and then `cluster up FILE`";
 /// A larger script is not embedded in an export.
 const MAX_EMBEDDED_BYTES: u64 = 1 << 20;
@@ -32,6 +32,7 @@ pub(crate) fn describe(lab: &LabState, document: &mut Document) {
     document.lab.spare_disks =
         Some(spare_disks::count(&lab.directory)).filter(|n| *n != DEFAULT_DISKS);
     document.lab.separate = lab.settings.separate;
+    document.lab.shared.clone_from(&lab.settings.shared);
     document.lab.services.clone_from(&lab.settings.services);
 
     // A file whose client names a deleted resource would be invalid.
@@ -143,8 +144,9 @@ pub(crate) fn differences(lab: &LabState, document: &Document, exact: bool) -> V
 
 /// What a document states about the nodes' machines that a running lab cannot change.
 pub(crate) fn left_out(lab: &LabState, wanted: &Lab) -> Option<String> {
-    let is_stated = wanted.separate.is_some() || !wanted.services.is_empty();
+    let is_stated = wanted.describes_machines();
     let differs = wanted.wants_separation() != lab.settings.wants_separation()
+        || wanted.shared != lab.settings.shared
         || wanted.services != lab.settings.services;
     (is_stated && differs).then(|| MACHINES_NEED_RESTART.to_owned())
 }

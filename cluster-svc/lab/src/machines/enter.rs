@@ -12,7 +12,7 @@ use nix::sched::{CloneFlags, setns};
 use rustix::io::{FdFlags, fcntl_setfd};
 use wolfden_os::{lab_clock, machine_entry};
 
-use super::protocol::Request;
+use super::protocol::ENTER;
 
 /// Returns only if it fails.
 pub(super) fn run(
@@ -41,10 +41,10 @@ pub(super) fn run(
 }
 
 fn enter(socket: &Path, node: &str) -> io::Result<()> {
-    let folder = Request::Enter(node.to_owned()).send(socket)?.unwrap_or_default();
+    let folder = machine_entry::ask(socket, ENTER, node)?;
     let mut namespaces: Vec<File> = Vec::new();
     for kind in ["user", "net", "uts", "mnt"] {
-        let path = folder.join(kind);
+        let path = Path::new(&folder).join(kind);
         // A lab of root has no user namespace of its own.
         if fs::read_link(&path)? != fs::read_link(Path::new("/proc/self/ns").join(kind))? {
             namespaces.push(File::open(path)?);

@@ -1,12 +1,18 @@
-//! The requests to the switch. Each has a connection of its own, and is answered once it has taken
-//! effect.
+//! What the lab tells the switch, and what it hears back. [`wolfden_os::machine_entry`] carries the
+//! requests.
 
-use std::io;
-use std::net::{Ipv4Addr, Shutdown};
-use std::os::unix::net::UnixStream;
-use std::path::{Path, PathBuf};
+use std::collections::BTreeSet;
+use std::net::Ipv4Addr;
+use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
+
+/// The verb whose argument is a [`Layout`].
+pub(crate) const LAYOUT: &str = "layout";
+/// The verb whose argument is a node's name. The answer is the folder with its namespaces.
+pub(crate) const ENTER: &str = "enter";
+/// The folder with a node's own files, below the node's folder.
+pub(crate) const FILES_FOLDER: &str = "files";
 
 /// The first line of a switch that has started. Any other says why it has not.
 pub(crate) const READY: &str = "ready";
@@ -40,22 +46,35 @@ pub(crate) struct Cut {
     pub(crate) address: Option<Ipv4Addr>,
 }
 
-#[derive(Debug, Serialize, Deserialize)]
-pub(crate) enum Request {
-    Layout(Layout),
-    /// Look for new listeners now.
-    Refresh,
-    /// Like `Refresh`. The answer is the folder with the namespaces of the node with this name.
-    Enter(String),
+/// The argument of the switch.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Folders {
+    pub(crate) lab: PathBuf,
+    pub(crate) project: PathBuf,
+    /// Each node has these for itself, except for what is `shared`.
+    pub(crate) private: BTreeSet<PathBuf>,
+    pub(crate) shared: BTreeSet<PathBuf>,
+    /// Those of `shared` that the lab's file names.
+    pub(crate) stated: BTreeSet<PathBuf>,
 }
 
-pub(crate) type Answer = Result<Option<PathBuf>, String>;
+/// A line that the switch prints after [`READY`].
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(crate) enum Notice {
+    /// A client may have talked to the wrong server.
+    NetworkProblem(String),
+    /// A folder that should have been private is not.
+    SharedFolder(String),
+    Remark(String),
+}
 
-impl Request {
-    pub(crate) fn send(&self, socket: &Path) -> io::Result<Option<PathBuf>> {
-        let mut stream = UnixStream::connect(socket)?;
-        io::Write::write_all(&mut stream, &serde_json::to_vec(self)?)?;
-        stream.shutdown(Shutdown::Write)?;
-        serde_json::from_str::<Answer>(&io::read_to_string(stream)?)?.map_err(io::Error::other)
+#[cfg(target_os = "linux")]
+impl Notice {
+    /// Tells the lab, unless it has been told before.
+    pub(crate) fn send(self) {
+        static SENT: std::sync::Mutex<BTreeSet<Notice>> = std::sync::Mutex::new(BTreeSet::new());
+        if SENT.lock().is_ok_and(|mut sent| sent.insert(self.clone())) {
+            crate::print_line!("{}", serde_json::json!(self));
+        }
     }
 }

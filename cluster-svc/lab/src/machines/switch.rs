@@ -8,18 +8,24 @@
 //! | Module | Responsibility |
 //! |---|---|
 //! | `network` | keeps the members in line with the layout and with what listens |
-//! | `relay` | the gateway's connections |
+//! | `relay`, `refusals` | the gateway's connections |
 //! | `rules` | which packets go where, and which are dropped |
 //! | `directory` | which node has an address or a port |
 //! | `firewall`, `cables`, `listeners` | nftables, links and routes, and socket tables, over netlink |
+//! | `ipv6` | connections to `::1` |
+//! | `files`, `overlays` | which files are a node's own, and the mounts for that |
 //! | `namespaces` | a thread in new namespaces |
 
 mod cables;
 mod directory;
+mod files;
 mod firewall;
+mod ipv6;
 mod listeners;
 mod namespaces;
 mod network;
+mod overlays;
+mod refusals;
 mod relay;
 mod rules;
 
@@ -35,24 +41,38 @@ use std::time::{Duration, Instant};
 
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::fs::inotify;
+use wolfden_os::machine_entry;
 
+use self::files::Files;
 use self::network::Network;
-use super::protocol::{self, Answer, Request};
+use super::protocol::{self, Folders, Notice};
 use crate::print_line;
 
 /// How often the switch looks for new listeners.
 const POLL_INTERVAL: Timespec = Timespec { tv_sec: 0, tv_nsec: 50_000_000 };
+/// A socket that opens while another closes is found only by a look at all of them.
+const REFRESH_INTERVAL: Duration = Duration::from_secs(2);
+const PAUSE_PER_WORK: u32 = 4;
+/// How soon a running program sees an edit of this computer's files.
+const EDIT_INTERVAL: Duration = Duration::from_millis(250);
 /// If the lab is killed, its nodes still need the switch while they take their roles offline.
 const MAX_LINGER: Duration = Duration::from_mins(1);
 const USER_NAMESPACE_RESTRICTION: &str = "/proc/sys/kernel/apparmor_restrict_unprivileged_userns";
 
-pub(super) fn main(socket: &Path, shared_dir: &Path) -> ExitCode {
-    let Err(error) = run(socket, shared_dir) else { return ExitCode::SUCCESS };
+/// The two have their own locks, so that a witness never waits for the network.
+struct Machines {
+    network: Mutex<Network>,
+    files: Mutex<Files>,
+}
+
+pub(super) fn main(socket: &Path, folders: &str) -> ExitCode {
+    let Err(error) = run(socket, folders) else { return ExitCode::SUCCESS };
     let is_restricted =
         fs::read_to_string(USER_NAMESPACE_RESTRICTION).is_ok_and(|value| value.trim() == "1");
     let advice = match error.kind() {
         io::ErrorKind::PermissionDenied if is_restricted => {
-            "; allow it with `sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0`"
+            "; install Wolfden's Debian package, or run `sudo sysctl \
+             kernel.apparmor_restrict_unprivileged_userns=0`"
         }
         io::ErrorKind::PermissionDenied => "; a container needs `--privileged` for that",
         _ => "",
@@ -61,29 +81,47 @@ pub(super) fn main(socket: &Path, shared_dir: &Path) -> ExitCode {
     ExitCode::FAILURE
 }
 
-fn run(socket: &Path, shared_dir: &Path) -> io::Result<()> {
+fn run(socket: &Path, folders: &str) -> io::Result<()> {
+    let folders: Folders = serde_json::from_str(folders)?;
+    let shared_dir = &folders.lab.join("shared");
+    let has_own_files = !folders.private.is_empty();
     namespaces::gain_capabilities()?;
-    let network = Arc::new(Mutex::new(Network::new(socket.with_file_name(".hosts"), shared_dir)?));
+    let machines = Arc::new(Machines {
+        network: Mutex::new(Network::new(socket.with_file_name(".hosts"), shared_dir)?),
+        files: Mutex::new(Files::new(folders)),
+    });
+    let network = &machines.network;
     let requests = UnixListener::bind(socket)?;
     fs::set_permissions(socket, Permissions::from_mode(0o600))?;
     let claims = inotify::init(inotify::CreateFlags::NONBLOCK | inotify::CreateFlags::CLOEXEC)?;
     print_line!("{}", protocol::READY);
 
-    let shared = Arc::clone(&network);
+    if has_own_files {
+        let machines = Arc::clone(&machines);
+        thread::spawn(move || {
+            loop {
+                thread::sleep(EDIT_INTERVAL);
+                lock(&machines.files).show_edits();
+            }
+        });
+    }
+    let shared = Arc::clone(&machines);
     thread::spawn(move || {
         for stream in requests.incoming().flatten() {
             // The client may be frozen with its node.
-            let network = Arc::clone(&shared);
-            thread::spawn(move || answer(&network, stream));
+            let machines = Arc::clone(&shared);
+            thread::spawn(move || answer(&machines, stream));
         }
     });
     let lab = thread::spawn(|| io::copy(&mut io::stdin(), &mut io::sink()));
 
     let mut lab_seen_at = Instant::now();
+    let mut refreshed_at = Instant::now();
+    let mut is_watching = false;
     loop {
         if !lab.is_finished() {
             lab_seen_at = Instant::now();
-        } else if !lock(&network).has_connections_out() || lab_seen_at.elapsed() > MAX_LINGER {
+        } else if !lock(network).has_connections_out() || lab_seen_at.elapsed() > MAX_LINGER {
             return Ok(());
         }
 
@@ -92,30 +130,73 @@ fn run(socket: &Path, shared_dir: &Path) -> io::Result<()> {
         let changes = inotify::WatchFlags::MODIFY
             | inotify::WatchFlags::MOVED_TO
             | inotify::WatchFlags::DELETE;
-        let _ =
-            inotify::add_watch(&claims, clusres::environment::addresses_dir(shared_dir), changes);
-        if poll(&mut [PollFd::new(&claims, PollFlags::IN)], Some(&POLL_INTERVAL)) == Ok(1) {
-            let _ = rustix::io::read(&claims, &mut [0; 4096]);
-        }
-        let mut network = lock(&network);
-        if let Err(error) = network.refresh() {
-            network.warn(format!("the nodes' network was not updated: {error}"));
+        let folder = clusres::environment::addresses_dir(shared_dir);
+        let was_watching = std::mem::replace(
+            &mut is_watching,
+            inotify::add_watch(&claims, folder, changes).is_ok(),
+        );
+        let has_claim = is_watching != was_watching
+            || poll(&mut [PollFd::new(&claims, PollFlags::IN)], Some(&POLL_INTERVAL)) == Ok(1);
+
+        let began = Instant::now();
+        let result = if has_claim || refreshed_at.elapsed() > REFRESH_INTERVAL {
+            while rustix::io::read(&claims, &mut [0; 4096]).is_ok() {}
+            refreshed_at = began;
+            lock(network).refresh()
+        } else {
+            lock(network).poll()
+        };
+        // Thousands of addresses can move at once, and their roles need the processor.
+        thread::sleep((began.elapsed() * PAUSE_PER_WORK).min(REFRESH_INTERVAL));
+        if let Err(error) = result {
+            Notice::NetworkProblem(format!("the nodes' network was not updated: {error}")).send();
         }
     }
 }
 
-fn answer(network: &Mutex<Network>, mut stream: UnixStream) -> io::Result<()> {
-    let request: Request = serde_json::from_str(&io::read_to_string(&stream)?)?;
-    let mut network = lock(network);
-    let result = match request {
-        Request::Layout(layout) => network.set_layout(layout).map(|()| None),
-        Request::Refresh => network.refresh().map(|()| None),
-        Request::Enter(node) => network.refresh().and_then(|()| network.folder_of(&node).map(Some)),
+fn answer(machines: &Machines, mut stream: UnixStream) -> io::Result<()> {
+    let request = io::read_to_string(&stream)?;
+    let (verb, argument) = request.split_once('\n').unwrap_or_default();
+    let answer = match carry_out(machines, verb, argument) {
+        Ok(result) => format!("+{result}"),
+        Err(error) => format!("-{error}"),
     };
-    let answer: Answer = result.map_err(|error| error.to_string());
-    stream.write_all(&serde_json::to_vec(&answer)?)
+    stream.write_all(answer.as_bytes())
 }
 
-fn lock(network: &Mutex<Network>) -> MutexGuard<'_, Network> {
-    network.lock().unwrap_or_else(PoisonError::into_inner)
+fn carry_out(
+    Machines { network, files }: &Machines,
+    verb: &str,
+    argument: &str,
+) -> io::Result<String> {
+    match verb {
+        protocol::LAYOUT => lock(network).set_layout(serde_json::from_str(argument)?)?,
+        protocol::ENTER => {
+            // The program may connect to a server that has just started, such as its Cluster service.
+            lock(network).refresh()?;
+            let (number, namespaces) = lock(network).find(argument)?;
+            lock(files).enter(number, argument, namespaces.clone())?;
+            return Ok(namespaces.folder()?.display().to_string());
+        }
+        machine_entry::REFRESH => lock(network).refresh()?,
+        machine_entry::HOST => {
+            return Ok(Path::new("/proc/self/ns")
+                .canonicalize()?
+                .join("net")
+                .display()
+                .to_string());
+        }
+        machine_entry::FILES if argument.is_empty() => {
+            let files = lock(files);
+            files.show_edits();
+            files.report_hidden_edits();
+        }
+        machine_entry::FILES => lock(files).share(Path::new(argument))?,
+        _ => return Err(io::ErrorKind::InvalidInput.into()),
+    }
+    Ok(String::new())
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -18,6 +18,7 @@ use wolfden_os::node_folders::NodeFolders;
 use wolfden_os::process_set::ProcessSet;
 use wolfden_os::searchable_dirs::{self, SEARCHABLE_MODE};
 use wolfden_os::{private_files, process_info, programs};
+use wolfden_project::services::with_absolute_paths;
 use wolfden_view::lab::LabView;
 
 use crate::machines;
@@ -144,8 +145,7 @@ fn processes(member: &LabNode) -> ProcessSet {
 }
 
 fn spawn(lab: &LabState, node: &str, service: &str, line: &str) -> io::Result<Child> {
-    let project = std::env::split_paths(&lab.program_path).next().unwrap_or_default();
-    let mut line = with_absolute_paths(line, &project);
+    let mut line = with_absolute_paths(line, &lab.project);
     if let Some(switch) = lab.switch.get() {
         let entry = machines::entry(&switch.socket, node)?;
         let words = entry.iter().map(String::as_str).chain(["/bin/sh", "-c", &line]);
@@ -196,38 +196,4 @@ async fn watch(
 
 fn output_path(lab: &LabState, node: &str, service: &str) -> PathBuf {
     lab.directory.join(node).join("log").join(format!("{service}.out"))
-}
-
-/// Replaces each word of a shell command that begins with `./` or `../` and names a file of the
-/// project, also after an option's `=`.
-fn with_absolute_paths(line: &str, project: &Path) -> String {
-    let replace = |word: &str| {
-        let (prefix, relative) = word.split_at(word.find('=').map_or(0, |index| index + 1));
-        let (relative, space) = relative.split_at(relative.trim_end().len());
-        let path: PathBuf = project.join(relative).components().collect();
-        let is_file = (relative.starts_with("./") || relative.starts_with("../")) && path.exists();
-        let quoted = shlex::try_quote(path.to_str().filter(|_| is_file)?).ok()?;
-        Some(format!("{prefix}{quoted}{space}"))
-    };
-    let words = line.split_inclusive(char::is_whitespace);
-    words.map(|word| replace(word).unwrap_or_else(|| word.to_owned())).collect()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_files_of_the_project_get_absolute_paths() -> io::Result<()> {
-        let temp = tempfile::tempdir()?;
-        let project = temp.path().join("a $project");
-        std::fs::create_dir(&project)?;
-        std::fs::write(project.join("file"), "")?;
-
-        let line = with_absolute_paths("printf '%s|' ./file --in=./file file ./data", &project);
-        let output = Command::new("sh").args(["-c", &line]).output()?.stdout;
-        let file = project.join("file").display().to_string();
-        assert_eq!(String::from_utf8_lossy(&output), format!("{file}|--in={file}|file|./data|"));
-        Ok(())
-    }
 }

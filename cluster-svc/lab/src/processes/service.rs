@@ -22,14 +22,13 @@ use wolfden_node::lifecycle::{last_records, panic_record};
 use wolfden_node::process_files;
 use wolfden_node::store::identity::FILE_NAME;
 use wolfden_os::node_paths::NodePaths;
-use wolfden_os::{lab_clock, machine_entry, private_files};
+use wolfden_os::{lab_clock, private_files};
 use wolfden_server::startup::{ERROR_PREFIX, EXIT_BAD_DATA, ReadyLine};
 use wolfden_view::lab::StartSwitches;
 
 use crate::error::NodeFailure;
 use crate::folder::STARTING_FILE;
 use crate::folder::lab_dir::has_node;
-use crate::machines;
 use crate::nodes::{paths, separation};
 use crate::options::READY_TIMEOUT;
 use crate::print_line;
@@ -162,10 +161,9 @@ fn spawn_service(lab: &LabState, name: &str) -> Result<Child, NodeFailure> {
         tracing::warn!("{} was not emptied: {error}", paths.temp_dir().display());
     }
 
-    let entry = lab.switch.get().map(|switch| machines::entry(&switch.socket, name));
-    let entry = entry.transpose().map_err(io_error)?.map(|words| words.join("\n"));
+    let machine = lab.switch.get().map(|switch| switch.variables(name)).transpose();
     let child = Command::new(program)
-        .envs(entry.map(|entry| (machine_entry::VARIABLE, entry)))
+        .envs(machine.map_err(io_error)?.unwrap_or_default())
         .envs(paths.temp_variables())
         .args(base_args)
         .args(options)

@@ -22,6 +22,7 @@ use wolfden_client::token;
 use wolfden_os::admission::{Admission, Limits};
 
 use super::call_spans::CallSpans;
+use super::own_files;
 use super::traces::Traces;
 use wolfden_os::node_folders::NodeFolders;
 
@@ -433,8 +434,10 @@ impl MonitorTask {
             // Coalesce the messages already queued into one write.
             let mut frames = Vec::new();
             let queued = std::iter::from_fn(|| messages.try_recv().ok()).take(MESSAGES_PER_WRITE);
-            for message in std::iter::once(message).chain(queued) {
-                match FRAMES.encode(&message) {
+            let batch: Vec<ToMonitor> = std::iter::once(message).chain(queued).collect();
+            own_files::prepare(config, &batch).await;
+            for message in &batch {
+                match FRAMES.encode(message) {
                     Ok(frame) => frames.extend(frame),
                     Err(error) => return error.to_string(),
                 }

@@ -154,6 +154,7 @@ impl WineSession {
         inbox: Inbox<WineEvent>,
     ) -> std::io::Result<WineSession> {
         clear_ready(&config.run_dir);
+        crate::monitors::own_files::share_wine_cache();
         let mut command = Command::from(wolfden_os::machine_entry::command(&config.executable));
         config.apply_env(&mut command);
         let mut child = command

@@ -17,6 +17,7 @@ use wolfden_instrumentation::protocol::{Command, Fault, Finding, Process, Signal
 use wolfden_instrumentation::rules::Rule;
 use wolfden_os::lab_clock::Instant;
 use wolfden_project::client::{Client, Writes};
+use wolfden_project::sandbox::Backup;
 
 use super::judge::{SHORT_LIMIT, STALL_TIMEOUT};
 use super::limits::Limit;
@@ -31,7 +32,6 @@ use crate::ledger_cases::expect_no_leak;
 use crate::monitor_harness::{Harness, RESPONSE_TIMEOUT};
 use crate::property_cases::send;
 use crate::runner::place_of;
-use crate::sandbox::Backup;
 use crate::{Skipped, error_text};
 
 /// How long a slow application keeps IsAlive or Offline waiting.

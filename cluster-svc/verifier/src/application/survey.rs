@@ -7,11 +7,11 @@ use std::time::Duration;
 
 use anyhow::Result;
 use wolfden_instrumentation::protocol::{Kind, Process};
+use wolfden_project::sandbox::{Sandbox, SavedFile};
 
 use crate::fixture::CaseFixture;
 use crate::instrumentation::count;
 use crate::monitor_harness::Harness;
-use crate::sandbox::{Sandbox, SavedFile};
 
 const MAX_PROCESSES: usize = 4;
 /// Further processes with the same name are taken to be identical workers.

@@ -107,5 +107,6 @@ fn arping(args: &[&str], address: IpAddr, interface: &str) -> Option<std::proces
     }
     let mut command = Command::new("arping");
     command.args(args).args(["-q", "-I", interface]).arg(address.to_string());
-    command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).spawn().ok()
+    command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
+    wolfden_os::machine_entry::on_host(|| command.spawn()).ok()
 }

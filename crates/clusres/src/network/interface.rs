@@ -7,14 +7,18 @@ use std::process::{Command, Output};
 
 use resapi::codes::{events, win32};
 use resapi::{Error, Result};
+use wolfden_os::machine_entry;
 
 use crate::network::address_lease::LIFETIME_S;
 use crate::network::subnet::{Subnet, interface_for, prefix_length_in};
 
+fn ip(arguments: &[&str]) -> io::Result<Output> {
+    machine_entry::on_host(|| Command::new("ip").args(arguments).output())
+}
+
 /// The output of `ip -o addr show`: one line for each local address.
 fn list_addresses() -> String {
-    let output =
-        Command::new("ip").args(["-o", "addr", "show"]).output().map(|output| output.stdout);
+    let output = ip(&["-o", "addr", "show"]).map(|output| output.stdout);
     String::from_utf8_lossy(&output.unwrap_or_default()).into_owned()
 }
 
@@ -30,12 +34,9 @@ pub fn subnet_length(address: IpAddr) -> Option<u32> {
 /// # Errors
 /// `ERROR_CLUSTER_NETWORK_NOT_FOUND_FOR_IP` when there is none.
 pub(crate) fn choose_interface(subnet: Subnet, configured: &str) -> Result<String> {
-    if wolfden_os::machine_entry::is_inside() {
-        let text = format!(
-            "a separate node has none of this computer's interfaces; choose {}, or set `separate = \
-             false` under [lab]",
-            loopback_hint(subnet.address)
-        );
+    if machine_entry::is_inside() && subnet.address.is_ipv6() {
+        let text = "a separate node cannot have a real IPv6 address; clear the property Interface, \
+            or set `separate = false` under [lab]";
         return Err(Error::new(win32::ERROR_CLUSTER_NETWORK_NOT_FOUND_FOR_IP, text));
     }
     if !configured.is_empty() {
@@ -81,7 +82,7 @@ pub(crate) fn add(subnet: Subnet, interface: &str) -> Result {
         args.push("nodad");
     }
 
-    check_output(Command::new("ip").args(args).output()).map_err(|error| {
+    check_output(ip(&args)).map_err(|error| {
         let code = win32::ERROR_ACCESS_DENIED;
         let remedy = remedy(address);
         Error::new(code, format!("{address} cannot be added to {interface}: {error}; {remedy}"))
@@ -107,7 +108,7 @@ pub(crate) fn renew(subnet: Subnet, interface: &str) -> Result {
         "preferred_lft",
         &lifetime,
     ];
-    check_output(Command::new("ip").args(args).output()).map_err(|error| {
+    check_output(ip(&args)).map_err(|error| {
         Error::new(win32::ERROR_ACCESS_DENIED, format!("{address} cannot be kept: {error}"))
     })
 }
@@ -128,9 +129,7 @@ fn remedy(address: IpAddr) -> String {
 /// `ERROR_ACCESS_DENIED` with the command's error output.
 pub(crate) fn remove(subnet: Subnet, interface: &str) -> Result {
     let Subnet { address, prefix } = subnet;
-    let output = Command::new("ip")
-        .args(["addr", "del", &format!("{address}/{prefix}"), "dev", interface])
-        .output();
+    let output = ip(&["addr", "del", &format!("{address}/{prefix}"), "dev", interface]);
     check_output(output).map_err(|error| {
         Error::new(
             win32::ERROR_ACCESS_DENIED,
@@ -142,7 +141,7 @@ pub(crate) fn remove(subnet: Subnet, interface: &str) -> Result {
 /// Why `ip` failed.
 #[derive(Debug, thiserror::Error)]
 enum CommandError {
-    #[error("a real address needs Linux with iproute2, and `ip` cannot be started: {0}")]
+    #[error("a real address needs root and Linux with iproute2, and `ip` cannot be started: {0}")]
     Spawn(#[from] io::Error),
     #[error("{stderr}")]
     Failed { stderr: String },

@@ -12,6 +12,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use resapi::codes::{events, win32};
 use resapi::properties::Key;
 use resapi::{Error, Log, Result, ResultExt, Worker};
+use wolfden_os::machine_entry;
 use wolfden_os::network::{has_address, loopback_fallback};
 
 use crate::claim_files::{self, Claim, HeldClaim};
@@ -68,11 +69,16 @@ impl ManagedAddress {
             lease: None,
         };
 
+        // A separate node gets an address that it has claimed as soon as this computer has it.
+        if !address.is_loopback() {
+            machine_entry::refresh_network()?;
+        }
         if record.mapped_address.is_none() && !has_address(address)? {
             let interface = interface::choose_interface(subnet, interface)?;
             let lease = managed.lease.insert(AddressLease::acquire(subnet, interface, cx)?);
             record.interface = Some(lease.interface().to_owned());
             managed.claim.write(&record)?;
+            machine_entry::refresh_network()?;
         }
 
         store_if_changed(cx, mapped_property, record.mapped_address.unwrap_or_default())?;

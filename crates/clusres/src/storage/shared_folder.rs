@@ -6,7 +6,7 @@ use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use wolfden_os::{private_files, searchable_dirs};
+use wolfden_os::{machine_entry, private_files, searchable_dirs};
 
 /// The mode of a new disk, as of any new file system: every account may enter it, and its owner
 /// assigns folders to other accounts.
@@ -40,10 +40,17 @@ fn open_with_mode(base: &Path, text: &str, mode: u32) -> Result<PathBuf, FolderE
         wolfden_api::built_in_values::folder(text)
             .map_err(|_| FolderError::LeavesSharedDirectory)?;
         let path = base.join(path);
+        if machine_entry::has_own_files() {
+            let mut links =
+                path.ancestors().filter(|part| part.starts_with(base) && part.is_symlink());
+            links.try_for_each(machine_entry::share).map_err(FolderError::Io)?;
+        }
         searchable_dirs::create(&path, mode).map_err(FolderError::Io)?;
         return Ok(path);
     }
 
+    // If each node had its own copy of a witness, both sides of a cut would win it.
+    machine_entry::share(path).map_err(FolderError::Io)?;
     // Listing it also proves that it may be read.
     fs::read_dir(path).map_err(FolderError::Io)?;
     Ok(path.to_owned())

@@ -31,6 +31,7 @@ use resapi::{
     Context, Control, Error, Properties, QuorumLost, ResourceClass, ResourceType, Result, Worker,
 };
 use wolfden_api::reservation::ArbitrationTiming;
+use wolfden_os::machine_entry;
 use wolfden_os::timed_calls::TimedCalls;
 
 use crate::resource_instance::Instance;
@@ -127,12 +128,18 @@ impl ResourceType for PhysicalDisk {
         )
         .with_loss_event(events::RES_DISK_RESERVATION_LOST);
         let volume = Arc::new(Volume::new(&instance));
-        Ok(PhysicalDisk {
+        let disk = PhysicalDisk {
             instance,
             device: Arc::new(quorum_device),
             calls: TimedCalls::new(),
             volume,
-        })
+        };
+        if machine_entry::has_own_files()
+            && let Ok(settings) = disk.settings()
+        {
+            settings.share_folder();
+        }
+        Ok(disk)
     }
 
     fn online(&self, settings: Settings, cx: &Worker) -> Result {
@@ -189,6 +196,7 @@ impl ResourceType for PhysicalDisk {
     }
 
     fn validate_properties(&self, proposed: &Settings) -> Result {
+        proposed.share_folder();
         // A mode that is already stored must not keep the quorum resource offline.
         let harmless = [MaintenanceMode::Off, MaintenanceMode::read(&self.instance.context)];
         if harmless.iter().any(|mode| *mode as u32 == proposed.maintenance_mode) {
@@ -388,6 +396,15 @@ impl PhysicalDisk {
 }
 
 impl Settings {
+    /// What a node writes to an offline disk must not end up in the node's own files.
+    fn share_folder(&self) {
+        let path = self.selector().path;
+        if Path::new(&path).is_absolute() {
+            // Online reports a disk that is missing.
+            let _ = machine_entry::share(Path::new(&path));
+        }
+    }
+
     fn selector(&self) -> DiskSelector {
         let signature = if self.signature == 0 { self.disk_signature } else { self.signature };
         DiskSelector { path: self.disk_path.clone(), signature, id: self.disk_id_guid.clone() }

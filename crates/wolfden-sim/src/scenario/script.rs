@@ -224,6 +224,16 @@ pub fn default_device_interval(kind: Witness, timing: Timing) -> Millis {
 pub const DEFAULT_SEED: u64 = 1;
 
 impl Script {
+    /// The same script up to and including `begin`.
+    #[must_use]
+    pub fn preparations(&self) -> Script {
+        let mut script = self.clone();
+        if let Some(index) = self.steps.iter().position(|step| step.kind == StepKind::Begin) {
+            script.steps.truncate(index + 1);
+        }
+        script
+    }
+
     /// Replaces the seed of its cluster.
     pub fn set_seed(&mut self, new_seed: u64) {
         for step in &mut self.steps {

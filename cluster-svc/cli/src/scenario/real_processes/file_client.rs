@@ -20,6 +20,10 @@ const FIRST_ANSWER_TIMEOUT: Duration = Duration::from_secs(DEFAULT_WAIT_S as u64
 
 pub(super) struct FileClient {
     pub(super) command: ClientCommand,
+    /// The role in which its resource was last seen.
+    pub(super) group: String,
+    /// What the lab has concluded from watching the disks.
+    pub(super) data_not_on_disk: Option<String>,
     /// The owner at the latest success, and the lab time at which the resource was seen online there.
     last_answer: Option<(String, Duration)>,
     /// Why the latest check of the online resource failed. A fault may explain that, so the scenario
@@ -34,6 +38,8 @@ impl FileClient {
     pub(super) fn new(command: ClientCommand) -> FileClient {
         FileClient {
             command,
+            group: String::new(),
+            data_not_on_disk: None,
             last_answer: None,
             failure: None,
             writer_while_offline: None,
@@ -103,9 +109,9 @@ impl FileClient {
     }
 
     /// The lines under a pass.
-    pub(super) fn notes(&self) -> Vec<String> {
+    pub(super) fn notes(&self, has_host_names: bool) -> Vec<String> {
         let has_run = self.last_answer.is_some();
-        let mut notes = vec![describe_unchecked(has_run.then_some(&self.command))];
+        let mut notes = vec![describe_unchecked(has_run.then_some(&self.command), has_host_names)];
         if self.writer_while_offline.is_some() {
             notes.push(OUTSIDE_SERVER.to_owned());
         }
@@ -128,6 +134,9 @@ impl FileClient {
         let lab = cluster.running_lab()?;
         let resource = find_resource(cluster, name).await?;
         let seen_at = cluster.lab_time();
+        if let Some(view) = &resource {
+            self.group.clone_from(&view.owner_group);
+        }
         let state = resource.as_ref().map(|view| view.state);
         if matches!(state, Some(ResourceState::Online | ResourceState::Offline))
             || lab.client_findings().is_none()
@@ -155,9 +164,7 @@ impl FileClient {
                 None => bail!("the client of '{name}' reports a problem: {error}"),
             }
         }
-        if let Some(finding) = &findings.view.data_not_on_disk {
-            bail!("{finding}");
-        }
+        self.data_not_on_disk.clone_from(&findings.view.data_not_on_disk);
         Ok((online.map(|view| (view, seen_at)), findings))
     }
 }

@@ -92,6 +92,28 @@ pub(super) fn add_route(netlink: &mut NetlinkSocket, other: u16) -> io::Result<(
     add_default_route(netlink, table, other)
 }
 
+/// Gives a member one of this computer's addresses, or takes it away.
+pub(super) fn set_address(
+    netlink: &mut NetlinkSocket,
+    address: Ipv4Addr,
+    is_present: bool,
+) -> io::Result<()> {
+    let header = rt_addr::Ifaddrmsg {
+        ifa_family: IPV4,
+        ifa_prefixlen: 32,
+        ifa_index: if_nametoindex(c"lo")?,
+        ..Default::default()
+    };
+    if is_present {
+        let mut request = rt_addr::Request::new().set_create().op_newaddr_do(&header);
+        request.encode().push_local(address.into());
+        return send(netlink, &request);
+    }
+    let mut request = rt_addr::Request::new().op_deladdr_do(&header);
+    request.encode().push_local(address.into());
+    send(netlink, &request)
+}
+
 fn configure(netlink: &mut NetlinkSocket, number: u16) -> io::Result<()> {
     // rp_filter, arp_announce, arp_ignore, accept_local and route_localnet, which let the cable carry
     // loopback addresses. In a container, /proc/sys is read-only.
@@ -133,7 +155,8 @@ fn configure(netlink: &mut NetlinkSocket, number: u16) -> io::Result<()> {
     send(netlink, &request)?;
 
     if number == GATEWAY {
-        return Ok(());
+        // It sends nothing this way, but drops a reply from an address to which it has no route.
+        return add_default_route(netlink, libc::RT_TABLE_MAIN.into(), 1);
     }
     add_route(netlink, GATEWAY)?;
     add_default_route(netlink, libc::RT_TABLE_MAIN.into(), GATEWAY)

@@ -4,14 +4,19 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 
 use super::listeners::Listener;
+use super::namespaces::Namespaces;
 
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Directory {
     /// The addresses of nodes and roles. That of a role which is not online belongs to nobody.
     pub(super) holders: BTreeMap<Ipv4Addr, Option<u16>>,
     /// The listeners of all nodes, the newest first. A role's former owner may be frozen, and still
     /// listen.
     pub(super) listeners: Vec<(Listener, u16)>,
+    /// The same for the ports at `::1`.
+    pub(super) ipv6: Vec<(u16, u16, Namespaces)>,
+    /// The nodes that this computer does not reach.
+    pub(super) unplugged: BTreeSet<u16>,
 }
 
 impl Directory {
@@ -20,13 +25,22 @@ impl Directory {
         current: impl IntoIterator<Item = (Ipv4Addr, Option<u16>)>,
     ) {
         self.holders.values_mut().for_each(|holder| *holder = None);
-        let is_own = |address: &Ipv4Addr| address.is_loopback() && *address != Ipv4Addr::LOCALHOST;
-        self.holders.extend(current.into_iter().filter(|(address, _)| is_own(address)));
+        // A real address that no role has belongs to the world outside again.
+        self.holders.retain(|address, _| address.is_loopback());
+        let is_own = |(address, holder): &(Ipv4Addr, Option<u16>)| {
+            *address != Ipv4Addr::LOCALHOST && (address.is_loopback() || holder.is_some())
+        };
+        self.holders.extend(current.into_iter().filter(is_own));
     }
 
     pub(super) fn set_listeners(&mut self, node: u16, mut current: BTreeSet<Listener>) {
         self.listeners.retain(|(listener, owner)| *owner != node || current.remove(listener));
         self.listeners.splice(..0, current.into_iter().map(|listener| (listener, node)));
+    }
+
+    pub(super) fn set_ipv6(&mut self, node: u16, at: &Namespaces, mut current: BTreeSet<u16>) {
+        self.ipv6.retain(|(port, owner, _)| *owner != node || current.remove(port));
+        self.ipv6.splice(..0, current.into_iter().map(|port| (port, node, at.clone())));
     }
 
     /// The node that gets a connection from this computer.

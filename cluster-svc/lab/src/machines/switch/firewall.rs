@@ -2,7 +2,7 @@
 
 use std::ffi::{CStr, CString};
 use std::io;
-use std::net::{Ipv4Addr, SocketAddrV4};
+use std::net::{Ipv4Addr, Ipv6Addr, SocketAddrV4};
 
 use netlink_bindings::nftables::{
     Chained, CmpOps, CtDirection, CtKeys, MetaKeys, Nfgenmsg, PayloadBase, PushExprListAttrs,
@@ -20,10 +20,11 @@ const TABLE: &CStr = c"lab";
 const RULES_PER_TRANSACTION: usize = 48;
 const VALUE: u32 = Registers::Reg1 as u32;
 const SECOND_VALUE: u32 = Registers::Reg2 as u32;
-/// Offsets in the headers of Ethernet, IPv4, and TCP and UDP.
+/// Offsets in the headers of Ethernet, IPv4, IPv6, and TCP and UDP.
 const SENDER_OFFSET: u32 = 6;
 const SOURCE_OFFSET: u32 = 12;
 const DESTINATION_OFFSET: u32 = 16;
+const IPV6_DESTINATION_OFFSET: u32 = 24;
 const PORT_OFFSET: u32 = 2;
 
 /// Conditions, followed by actions.
@@ -39,6 +40,7 @@ pub(super) enum Step {
     IsTo(Ipv4Addr),
     IsNotTo(Ipv4Addr),
     IsToLoopback,
+    IsToIpv6Loopback,
     HasProtocol(Protocol),
     IsToPort(u16),
     ArrivesByCable,
@@ -52,6 +54,8 @@ pub(super) enum Step {
     Masquerade,
     SetSource(Ipv4Addr),
     SetDestination(Ipv4Addr),
+    /// Sets the destination port of an IPv6 connection.
+    SetPort(u16),
     /// Hands the packet to a transparent socket.
     Divert(SocketAddrV4),
     Accept,
@@ -61,6 +65,7 @@ pub(super) enum Step {
 /// Where a chain sees packets.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Hook {
+    family: i32,
     name: &'static CStr,
     kind: &'static CStr,
     number: i32,
@@ -80,21 +85,29 @@ impl Hook {
         Hook::new(c"readdress", c"nat", libc::NF_INET_PRE_ROUTING, libc::NF_IP_PRI_NAT_DST);
     pub(super) const ARRIVE: Hook =
         Hook::new(c"arrive", c"nat", libc::NF_INET_LOCAL_IN, libc::NF_IP_PRI_NAT_SRC);
+    pub(super) const IPV6_REDIRECT: Hook = Hook {
+        family: libc::NFPROTO_IPV6,
+        ..Hook::new(c"redirect", c"nat", libc::NF_INET_LOCAL_OUT, libc::NF_IP6_PRI_NAT_DST)
+    };
 
     const fn new(name: &'static CStr, kind: &'static CStr, number: i32, priority: i32) -> Hook {
-        Hook { name, kind, number, priority }
+        Hook { family: libc::NFPROTO_IPV4, name, kind, number, priority }
+    }
+
+    fn header(self) -> Nfgenmsg {
+        Nfgenmsg { nfgen_family: self.family as u8, ..Default::default() }
     }
 }
 
 /// Creates the chain of a hook, with rules that never change.
 pub(super) fn create(netlink: &mut NetlinkSocket, hook: Hook, rules: &[Rule]) -> io::Result<()> {
     transact(netlink, |batch| {
-        batch.request().set_create().op_newtable_do(&header()).encode().push_name(TABLE);
-        let mut request = batch.request().set_create().op_newchain_do(&header());
+        batch.request().set_create().op_newtable_do(&hook.header()).encode().push_name(TABLE);
+        let mut request = batch.request().set_create().op_newchain_do(&hook.header());
         let chain = request.encode().push_table(TABLE).push_name(hook.name).push_type(hook.kind);
         chain.nested_hook().push_num(hook.number.cast_unsigned()).push_priority(hook.priority);
     })?;
-    append(netlink, hook.name, rules)
+    append(netlink, hook, hook.name, rules)
 }
 
 /// Replaces the rules of a hook at one stroke. They are written to a new chain, to which the hook's
@@ -109,17 +122,22 @@ pub(super) fn replace(
     let name_of = |version: u64| CString::new(format!("{}-{version}", hook.name.to_string_lossy()));
     let (new, old) = (name_of(version)?, previous.map(name_of).transpose()?);
     transact(netlink, |batch| {
-        let mut request = batch.request().set_create().op_newchain_do(&header());
+        let mut request = batch.request().set_create().op_newchain_do(&hook.header());
         request.encode().push_table(TABLE).push_name(&new);
     })?;
-    append(netlink, &new, rules)?;
+    append(netlink, hook, &new, rules)?;
 
     transact(netlink, |batch| {
-        batch.request().op_delrule_do(&header()).encode().push_table(TABLE).push_chain(hook.name);
+        batch
+            .request()
+            .op_delrule_do(&hook.header())
+            .encode()
+            .push_table(TABLE)
+            .push_chain(hook.name);
         batch
             .request()
             .set_create()
-            .op_newrule_do(&header())
+            .op_newrule_do(&hook.header())
             .encode()
             .push_table(TABLE)
             .push_chain(hook.name)
@@ -132,17 +150,22 @@ pub(super) fn replace(
             .push_code(VerdictCode::Jump as u32)
             .push_chain(&new);
         if let Some(old) = &old {
-            batch.request().op_delchain_do(&header()).encode().push_table(TABLE).push_name(old);
+            batch
+                .request()
+                .op_delchain_do(&hook.header())
+                .encode()
+                .push_table(TABLE)
+                .push_name(old);
         }
     })
 }
 
-fn append(netlink: &mut NetlinkSocket, chain: &CStr, rules: &[Rule]) -> io::Result<()> {
+fn append(netlink: &mut NetlinkSocket, hook: Hook, chain: &CStr, rules: &[Rule]) -> io::Result<()> {
     rules.chunks(RULES_PER_TRANSACTION).try_for_each(|rules| {
         transact(netlink, |batch| {
             for rule in rules {
                 let mut request =
-                    batch.request().set_create().set_append().op_newrule_do(&header());
+                    batch.request().set_create().set_append().op_newrule_do(&hook.header());
                 let list =
                     request.encode().push_table(TABLE).push_chain(chain).nested_expressions();
                 rule.iter().fold(Expressions(list), |list, step| list.step(*step));
@@ -159,10 +182,6 @@ fn transact(netlink: &mut NetlinkSocket, fill: impl FnOnce(&mut Chained<'_>)) ->
     fill(&mut batch);
     batch.request().op_batch_end_do(&frame);
     Ok(netlink.request_chained(&batch.finalize())?.recv_all()?)
-}
-
-fn header() -> Nfgenmsg {
-    Nfgenmsg { nfgen_family: libc::NFPROTO_IPV4 as u8, ..Default::default() }
 }
 
 /// The expressions of a rule that is being written.
@@ -188,6 +207,9 @@ impl<P: Pusher> Expressions<P> {
                 self.load(ip, DESTINATION_OFFSET, 4).compare(CmpOps::Neq, &address.octets())
             }
             Step::IsToLoopback => self.load(ip, DESTINATION_OFFSET, 1).is(&[127]),
+            Step::IsToIpv6Loopback => {
+                self.load(ip, IPV6_DESTINATION_OFFSET, 16).is(&Ipv6Addr::LOCALHOST.octets())
+            }
             Step::HasProtocol(protocol) => self.load_meta(MetaKeys::L4Proto).is(&[protocol as u8]),
             Step::IsToPort(port) => self.load(transport, PORT_OFFSET, 2).is(&port.to_be_bytes()),
             Step::ArrivesByCable => self.load_meta(MetaKeys::Iifname).is(device),
@@ -201,6 +223,12 @@ impl<P: Pusher> Expressions<P> {
             Step::Masquerade => Self(self.0.nested_elem().push_name(c"masq").end_nested()),
             Step::SetSource(address) => self.translate(libc::NFT_NAT_SNAT, address),
             Step::SetDestination(address) => self.translate(libc::NFT_NAT_DNAT, address),
+            Step::SetPort(port) => {
+                let nat = self.set(VALUE, &port.to_be_bytes()).0.nested_elem().nested_data_nat();
+                let nat = nat.push_type(libc::NFT_NAT_DNAT.cast_unsigned());
+                let nat = nat.push_family(libc::NFPROTO_IPV6 as u32).push_reg_proto_min(VALUE);
+                Self(nat.end_nested().end_nested())
+            }
             Step::Divert(socket) => {
                 let list = self.set(VALUE, &socket.ip().octets());
                 let list = list.set(SECOND_VALUE, &socket.port().to_be_bytes());

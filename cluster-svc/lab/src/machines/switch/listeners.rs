@@ -1,7 +1,9 @@
 //! The sockets that wait for connections in a network namespace; see sock_diag(7).
 
 use std::collections::BTreeSet;
+use std::fs::File;
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddrV4};
+use std::os::unix::fs::FileExt;
 use std::{fmt, io};
 
 use netlink_bindings::inet_diag::{IterableReplyAttrs, Msg, ReqV2, Request, TcpState};
@@ -18,7 +20,7 @@ pub(super) enum Protocol {
     Udp = libc::IPPROTO_UDP as isize,
 }
 
-/// A port on a loopback address, or on all addresses.
+/// A port on an IPv4 address, or on all of them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Listener {
     pub(super) protocol: Protocol,
@@ -28,6 +30,11 @@ pub(super) struct Listener {
 impl Listener {
     pub(super) fn is_wildcard(self) -> bool {
         self.address.ip().is_unspecified()
+    }
+
+    /// Whether it is on an address that every computer has.
+    pub(super) fn is_local(self) -> bool {
+        self.is_wildcard() || self.address.ip().is_loopback()
     }
 
     pub(super) fn is_ephemeral(self) -> bool {
@@ -48,9 +55,42 @@ impl fmt::Display for Listener {
     }
 }
 
-/// The listeners that IPv4 reaches.
-pub(super) fn list(netlink: &mut NetlinkSocket) -> io::Result<BTreeSet<Listener>> {
-    let mut found = BTreeSet::new();
+/// The numbers of sockets in a network namespace. Reading them costs a hundredth of [`list`].
+pub(super) struct Counts {
+    files: Vec<File>,
+    known: Vec<String>,
+}
+
+impl Counts {
+    /// Those of this thread's namespace.
+    pub(super) fn open() -> Counts {
+        // The second file is missing if Linux has no IPv6.
+        let paths = ["/proc/thread-self/net/sockstat", "/proc/thread-self/net/sockstat6"];
+        Counts { files: paths.into_iter().flat_map(File::open).collect(), known: Vec::new() }
+    }
+
+    pub(super) fn have_changed(&mut self) -> bool {
+        let mut current: Vec<String> = Vec::new();
+        for file in &self.files {
+            let mut buffer = [0; 512];
+            let length = file.read_at(&mut buffer, 0).unwrap_or_default();
+            // A line is like `TCP: inuse 3 orphan 0`. Some later numbers count all namespaces.
+            let text = String::from_utf8_lossy(&buffer[..length]);
+            current.extend(text.lines().filter_map(|line| line.split(' ').nth(2)).map(Into::into));
+        }
+        std::mem::replace(&mut self.known, current) != self.known
+    }
+}
+
+#[derive(Default, PartialEq, Eq)]
+pub(super) struct Listeners {
+    pub(super) ipv4: BTreeSet<Listener>,
+    /// The TCP ports at `::1`.
+    pub(super) ipv6: BTreeSet<u16>,
+}
+
+pub(super) fn list(netlink: &mut NetlinkSocket) -> io::Result<Listeners> {
+    let mut found = Listeners::default();
     for family in [libc::AF_INET, libc::AF_INET6] {
         let header = |protocol: Protocol, state: TcpState| ReqV2 {
             family: family as u8,
@@ -62,12 +102,16 @@ pub(super) fn list(netlink: &mut NetlinkSocket) -> io::Result<BTreeSet<Listener>
         let request = Request::new().op_tcp_diag_dump(&header(Protocol::Tcp, TcpState::Listen));
         let mut rows = netlink.request(&request)?;
         while let Some(row) = rows.recv().transpose()? {
-            found.extend(read(Protocol::Tcp, &row));
+            found.ipv4.extend(read(Protocol::Tcp, &row));
+            let ip = Ipv6Addr::from(row.0.sockid.src);
+            if family == libc::AF_INET6 && (ip.is_loopback() || ip.is_unspecified()) {
+                found.ipv6.insert(row.0.sockid.sport());
+            }
         }
         let request = Request::new().op_udp_diag_dump(&header(Protocol::Udp, TcpState::Close));
         let mut rows = netlink.request(&request)?;
         while let Some(row) = rows.recv().transpose()? {
-            found.extend(read(Protocol::Udp, &row));
+            found.ipv4.extend(read(Protocol::Udp, &row));
         }
     }
     Ok(found)
@@ -85,6 +129,5 @@ fn read(protocol: Protocol, (row, attributes): &(Msg, IterableReplyAttrs<'_>)) -
     } else {
         Ipv6Addr::from(bytes).to_ipv4_mapped()?
     };
-    let address = SocketAddrV4::new(ip, row.sockid.sport());
-    (ip.is_loopback() || ip.is_unspecified()).then_some(Listener { protocol, address })
+    Some(Listener { protocol, address: SocketAddrV4::new(ip, row.sockid.sport()) })
 }

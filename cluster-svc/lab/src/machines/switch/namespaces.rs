@@ -2,6 +2,7 @@
 //! member has a thread, which makes its sockets.
 
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::sync::mpsc::{Sender, channel};
 use std::{fs, io, thread};
 
@@ -26,9 +27,15 @@ pub(super) fn gain_capabilities() -> io::Result<()> {
 }
 
 /// A thread with its own network, host name and mounts.
-#[derive(Clone)]
+#[derive(Clone, Debug)]
 pub(super) struct Namespaces {
-    jobs: Sender<Job>,
+    jobs: Arc<Sender<Job>>,
+}
+
+impl PartialEq for Namespaces {
+    fn eq(&self, other: &Namespaces) -> bool {
+        Arc::ptr_eq(&self.jobs, &other.jobs)
+    }
 }
 
 impl Namespaces {
@@ -39,7 +46,7 @@ impl Namespaces {
             queue.into_iter().for_each(|job| job(&mut netlink));
         })?;
 
-        let namespaces = Namespaces { jobs };
+        let namespaces = Namespaces { jobs: Arc::new(jobs) };
         namespaces.run(|_| {
             unshare(CloneFlags::CLONE_NEWNET | CloneFlags::CLONE_NEWUTS | CloneFlags::CLONE_NEWNS)?;
             // This computer's mounts still arrive, and none of these leaves.

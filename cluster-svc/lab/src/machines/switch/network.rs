@@ -1,6 +1,7 @@
 //! The nodes' network: its members, their rules, and the ports that this computer opens for them.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::Display;
 use std::fs::{self, File, Permissions};
 use std::net::Ipv4Addr;
 use std::os::unix::fs::{FileExt, PermissionsExt};
@@ -14,15 +15,16 @@ use netlink_socket2::NetlinkSocket;
 use tokio::runtime::{Builder, Handle};
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
+use wolfden_os::network::has_address;
 
 use super::directory::Directory;
 use super::firewall::{self, Hook, Rule};
-use super::listeners::{self, Listener, Protocol};
+use super::listeners::{self, Counts, Listener, Listeners, Protocol};
 use super::namespaces::Namespaces;
+use super::refusals::Refusals;
 use super::relay::Relay;
-use super::{cables, rules};
-use crate::machines::protocol::Layout;
-use crate::print_line;
+use super::{cables, ipv6, rules};
+use crate::machines::protocol::{Layout, Notice};
 
 pub(super) struct Network {
     layout: Layout,
@@ -31,11 +33,13 @@ pub(super) struct Network {
     relay: Arc<Relay>,
     runtime: Handle,
     published: BTreeMap<Listener, JoinHandle<()>>,
+    published_ipv6: BTreeMap<u16, JoinHandle<()>>,
     /// It belongs to this computer's network.
     netlink: NetlinkSocket,
+    counts: Counts,
+    outside: Listeners,
     hosts_file: PathBuf,
     shared_dir: PathBuf,
-    warnings: BTreeSet<String>,
 }
 
 /// A node's side of the network. It lasts as long as the switch, and passes to the next node that
@@ -43,8 +47,14 @@ pub(super) struct Network {
 struct Machine {
     name: String,
     namespaces: Namespaces,
+    counts: Counts,
     /// See [`rules::routes`].
     own_ports: BTreeSet<Listener>,
+    own_ipv6_ports: BTreeSet<u16>,
+    /// The addresses of this computer that its roles have.
+    real_addresses: BTreeSet<Ipv4Addr>,
+    /// `None` until this computer has listened at `::1`, which shows that Linux has IPv6.
+    redirects: Option<Chain>,
     routes: Chain,
     drops: Chain,
     readdressing: Chain,
@@ -68,8 +78,12 @@ impl Network {
         let runtime = event_loop.handle().clone();
         thread::Builder::new().spawn(move || event_loop.block_on(future::pending::<()>()))?;
         let (directory, receiver) = watch::channel(Directory::default());
-        let relay =
-            Arc::new(Relay { gateway, directory: receiver, connections_out: AtomicUsize::new(0) });
+        let relay = Arc::new(Relay {
+            refusals: gateway.run(|_| Refusals::new())?,
+            gateway,
+            directory: receiver,
+            connections_out: AtomicUsize::new(0),
+        });
         runtime.block_on(async { relay.open_door() })?;
 
         Ok(Network {
@@ -79,10 +93,12 @@ impl Network {
             relay,
             runtime,
             published: BTreeMap::new(),
+            published_ipv6: BTreeMap::new(),
             netlink: NetlinkSocket::new(),
+            counts: Counts::open(),
+            outside: Listeners::default(),
             hosts_file,
             shared_dir: shared_dir.to_owned(),
-            warnings: BTreeSet::new(),
         })
     }
 
@@ -100,6 +116,7 @@ impl Network {
                 machine.namespaces.run(move |_| Ok(nix::unistd::sethostname(name)?))?;
                 machine.name.clone_from(&node.name);
                 machine.own_ports.clear();
+                machine.own_ipv6_ports.clear();
             }
         }
         self.layout = layout;
@@ -108,21 +125,55 @@ impl Network {
 
     /// Brings the rules and the published ports in line with what listens now.
     pub(super) fn refresh(&mut self) -> io::Result<()> {
+        self.update(true)
+    }
+
+    /// Like [`Network::refresh`], but looks only where the number of sockets has changed.
+    pub(super) fn poll(&mut self) -> io::Result<()> {
+        self.update(false)
+    }
+
+    fn update(&mut self, is_thorough: bool) -> io::Result<()> {
         let mut directory = self.directory.borrow().clone();
-        for (number, machine) in &mut self.machines {
-            let current = machine.namespaces.run(listeners::list)?;
-            machine.own_ports.retain(|known| !known.is_ephemeral());
-            machine.own_ports.extend(&current);
-            directory.set_listeners(*number, current);
+        if is_thorough {
+            directory.set_holders(self.holders());
+            let unplugged = self.layout.cuts.iter().filter(|cut| cut.from.is_none());
+            directory.unplugged =
+                unplugged.filter(|cut| cut.address.is_none()).map(|cut| cut.to).collect();
         }
-        directory.set_holders(self.holders());
-        if *self.directory.borrow() != directory {
+        for (number, machine) in &mut self.machines {
+            machine.set_real_addresses(*number, &directory)?;
+            if machine.counts.have_changed() || is_thorough {
+                let Listeners { mut ipv4, mut ipv6 } = machine.namespaces.run(listeners::list)?;
+                ipv4.retain(|found| {
+                    found.is_local() || machine.real_addresses.contains(found.address.ip())
+                });
+                ipv6.remove(&ipv6::DOOR_PORT);
+                machine.own_ports.retain(|known| !known.is_ephemeral());
+                machine.own_ports.extend(&ipv4);
+                machine.own_ipv6_ports.extend(&ipv6);
+                directory.set_listeners(*number, ipv4);
+                directory.set_ipv6(*number, &machine.namespaces, ipv6);
+            }
+        }
+        let mut has_changed = *self.directory.borrow() != directory;
+        if has_changed {
             self.directory.send_replace(directory.clone());
         }
+        if has_changed || is_thorough {
+            self.publish(&directory);
+            self.publish_ipv6(&directory);
+        }
 
-        self.publish(&directory);
-        let mut outside = listeners::list(&mut self.netlink)?;
-        outside.retain(|listener| !self.published.contains_key(listener));
+        if self.counts.have_changed() || is_thorough {
+            let mut outside = listeners::list(&mut self.netlink)?;
+            outside.ipv4.retain(|found| found.is_local() && !self.published.contains_key(found));
+            outside.ipv6.retain(|port| !self.published_ipv6.contains_key(port));
+            has_changed |= std::mem::replace(&mut self.outside, outside) != self.outside;
+        }
+        if !has_changed && !is_thorough {
+            return Ok(());
+        }
         for (number, machine) in &mut self.machines {
             let drops = rules::drops(*number, &self.layout.cuts);
             machine.drops.set(&machine.namespaces, Hook::CUT, drops)?;
@@ -132,31 +183,24 @@ impl Network {
                 *number,
                 &machine.own_ports,
                 &directory,
-                &outside,
+                &self.outside.ipv4,
                 self.layout.shares_localhost,
             );
             machine.routes.set(&machine.namespaces, Hook::ROUTE, routes)?;
+            machine.set_redirects(&self.outside.ipv6, &self.runtime)?;
         }
         Ok(())
     }
 
-    /// The folder with the namespaces of a node.
-    pub(super) fn folder_of(&self, name: &str) -> io::Result<PathBuf> {
+    /// The number and the namespaces of a node.
+    pub(super) fn find(&self, name: &str) -> io::Result<(u16, Namespaces)> {
         let node = self.layout.nodes.iter().find(|node| node.name == name);
         let node = node.ok_or_else(|| io::Error::other("the lab has no such node"))?;
-        self.machines[&node.number].namespaces.folder()
+        Ok((node.number, self.machines[&node.number].namespaces.clone()))
     }
 
     pub(super) fn has_connections_out(&self) -> bool {
         self.relay.connections_out.load(Ordering::Relaxed) > 0
-    }
-
-    /// Tells the lab, unless it has been told before.
-    pub(super) fn warn(&mut self, text: String) {
-        if !self.warnings.contains(&text) {
-            print_line!("{text}");
-            self.warnings.insert(text);
-        }
     }
 
     fn add_machine(&mut self, number: u16) -> io::Result<()> {
@@ -174,8 +218,12 @@ impl Network {
         }
         let machine = Machine {
             name: String::new(),
+            counts: namespaces.run(|_| Ok(Counts::open()))?,
             namespaces,
             own_ports: BTreeSet::new(),
+            own_ipv6_ports: BTreeSet::new(),
+            real_addresses: BTreeSet::new(),
+            redirects: None,
             routes: Chain::default(),
             drops: Chain::default(),
             readdressing: Chain::default(),
@@ -206,6 +254,9 @@ impl Network {
         for node in &self.layout.nodes {
             let held = claims.iter().filter(|claim| claim.node == node.name);
             let held = held.filter_map(|claim| claim.effective_address().parse().ok());
+            let held = held.filter(|address: &Ipv4Addr| {
+                address.is_loopback() || has_address((*address).into()).unwrap_or(false)
+            });
             let own = held.chain(node.addresses.iter().copied());
             holders.extend(own.map(|address| (address, Some(node.number))));
         }
@@ -233,13 +284,67 @@ impl Network {
                 Ok(task) => drop(self.published.insert(*listener, task)),
                 // Nothing tells a UDP client from a server, except its port.
                 Err(_) if listener.protocol == Protocol::Udp && listener.is_ephemeral() => {}
-                Err(error) => self.warn(format!(
-                    "{} listens at {listener}, but clients on this computer do not reach it there: \
-                     {error}",
-                    self.machines[node].name
-                )),
+                Err(error) => self.report_unpublished(*node, listener, &error),
             }
         }
+    }
+
+    fn publish_ipv6(&mut self, directory: &Directory) {
+        let is_wanted = |port: &u16| directory.ipv6.iter().any(|(found, ..)| found == port);
+        for (_, task) in self.published_ipv6.extract_if(.., |port, _| !is_wanted(port)) {
+            task.abort();
+            let _ = self.runtime.block_on(task);
+        }
+        for (port, node, _) in &directory.ipv6 {
+            if self.published_ipv6.contains_key(port) {
+                continue;
+            }
+            let _context = self.runtime.enter();
+            match ipv6::publish(*port, self.directory.subscribe()) {
+                Ok(task) => drop(self.published_ipv6.insert(*port, task)),
+                // IPv6 is turned off on this computer.
+                Err(error) if error.kind() == io::ErrorKind::AddrNotAvailable => {}
+                Err(error) => {
+                    self.report_unpublished(*node, &format!("[::1]:{port} (TCP)"), &error)
+                }
+            }
+        }
+    }
+
+    fn report_unpublished(&self, node: u16, listener: &dyn Display, error: &io::Error) {
+        Notice::NetworkProblem(format!(
+            "{} listens at {listener}, but clients on this computer do not reach it there: {error}",
+            self.machines[&node].name
+        ))
+        .send();
+    }
+}
+
+impl Machine {
+    fn set_real_addresses(&mut self, number: u16, directory: &Directory) -> io::Result<()> {
+        let held = directory.holders.iter().filter(|(_, holder)| **holder == Some(number));
+        let wanted: BTreeSet<Ipv4Addr> =
+            held.map(|(address, _)| *address).filter(|address| !address.is_loopback()).collect();
+        for address in &wanted ^ &self.real_addresses {
+            let is_present = wanted.contains(&address);
+            self.namespaces
+                .run(move |netlink| cables::set_address(netlink, address, is_present))?;
+            self.real_addresses = &self.real_addresses ^ &[address].into();
+        }
+        Ok(())
+    }
+
+    /// `outside` has the ports of this computer at `::1`.
+    fn set_redirects(&mut self, outside: &BTreeSet<u16>, runtime: &Handle) -> io::Result<()> {
+        if self.redirects.is_none() && !outside.is_empty() {
+            let _context = runtime.enter();
+            self.namespaces.run(|netlink| firewall::create(netlink, Hook::IPV6_REDIRECT, &[]))?;
+            ipv6::open_door(&self.namespaces)?;
+            self.redirects = Some(Chain::default());
+        }
+        let Some(chain) = &mut self.redirects else { return Ok(()) };
+        let rules = ipv6::redirects(outside.difference(&self.own_ipv6_ports).copied());
+        chain.set(&self.namespaces, Hook::IPV6_REDIRECT, rules)
     }
 }
 

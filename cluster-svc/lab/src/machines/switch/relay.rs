@@ -3,7 +3,7 @@
 use std::collections::btree_map::{BTreeMap, Entry};
 use std::io::{self, IoSlice, IoSliceMut};
 use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4};
-use std::os::fd::{AsRawFd, OwnedFd};
+use std::os::fd::{AsFd, AsRawFd, OwnedFd};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
@@ -22,8 +22,9 @@ use super::cables::{self, GATEWAY};
 use super::directory::Directory;
 use super::listeners::{Listener, Protocol};
 use super::namespaces::Namespaces;
+use super::refusals::Refusals;
 use super::rules::DOOR;
-use crate::print_line;
+use crate::machines::protocol::Notice;
 
 const NOBODY: u32 = 65534;
 const BUFFER_BYTES: usize = 1 << 16;
@@ -42,6 +43,7 @@ enum Direction {
 /// Its methods must be called within a tokio runtime whose thread is on this computer's network.
 pub(super) struct Relay {
     pub(super) gateway: Namespaces,
+    pub(super) refusals: Refusals,
     pub(super) directory: watch::Receiver<Directory>,
     /// How many TCP connections lead out of the lab.
     pub(super) connections_out: AtomicUsize,
@@ -79,26 +81,14 @@ impl Relay {
         }
 
         socket::listen(&socket, Backlog::MAXCONN)?;
-        let listener = TcpListener::from_std(socket.into())?;
-        Ok(tokio::spawn(async move {
-            loop {
-                match listener.accept().await {
-                    Ok((client, _)) => {
-                        drop(tokio::spawn(Arc::clone(&relay).carry(client, direction)))
-                    }
-                    Err(_) => tokio::time::sleep(RETRY_INTERVAL).await,
-                }
-            }
-        }))
+        accept_all(socket.into(), move |client| Arc::clone(&relay).carry(client, direction))
     }
 
     async fn carry(self: Arc<Self>, mut client: TcpStream, direction: Direction) {
         let count = usize::from(direction == Direction::Out);
         self.connections_out.fetch_add(count, Ordering::Relaxed);
-        if self.copy(&mut client, direction).await.is_err() {
-            // It is too late to refuse the connection, so it is reset.
-            let _ = client.set_zero_linger();
-        }
+        let result = self.copy(&mut client, direction).await;
+        reset_unless_ok(&client, &result);
         self.connections_out.fetch_sub(count, Ordering::Relaxed);
     }
 
@@ -112,24 +102,12 @@ impl Relay {
         let node = self.find_node(direction, destination)?;
         let (socket, target) = self.prepare(source, destination, node)?;
 
-        let copy = async {
-            let mut server =
-                TcpSocket::from_std_stream(socket.into()).connect(target.into()).await?;
-            client.set_nodelay(true)?;
-            server.set_nodelay(true)?;
-            tokio::io::copy_bidirectional_with_sizes(
-                client,
-                &mut server,
-                BUFFER_BYTES,
-                BUFFER_BYTES,
-            )
-            .await
-        };
+        let copy = splice(client, TcpSocket::from_std_stream(socket.into()), target.into());
         let mut directory = self.directory.clone();
         let has_moved =
             |now: &Directory| now.holders.get(address.ip()).is_some_and(|at| *at != node);
         tokio::select! {
-            copied = copy => copied.map(drop),
+            copied = copy => copied,
             () = async { drop(directory.wait_for(has_moved).await) }, if node.is_some() => {
                 Err(io::ErrorKind::ConnectionReset.into())
             }
@@ -156,14 +134,26 @@ impl Relay {
             let key = (source, address, node);
             if let Entry::Vacant(entry) = flows.entry(key) {
                 let opened = self.open_flow(&listener, source, destination, node);
-                let Ok((flow, sender)) = opened else { continue };
+                let Ok((flow, sender)) = opened else {
+                    self.refuse(direction, source, address);
+                    continue;
+                };
                 entry.insert(Arc::clone(&flow));
+                let relay = Arc::clone(&self);
                 replies.spawn(async move {
-                    carry_replies(&flow, &sender, address, source).await;
+                    if carry_replies(&flow, &sender, address, source).await.is_err() {
+                        relay.refuse(direction, source, address);
+                    }
                     key
                 });
             }
             let _ = flows[&key].send(&buffer[..length]).await;
+        }
+    }
+
+    fn refuse(&self, direction: Direction, source: SocketAddrV4, destination: SocketAddrV4) {
+        if direction == Direction::Out {
+            self.refusals.send(source, destination);
         }
     }
 
@@ -192,10 +182,11 @@ impl Relay {
             // Such a connection would come back into the lab, past every cut.
             let ip = *destination.address.ip();
             if node.is_some() && !ip.is_loopback() && std::net::UdpSocket::bind((ip, 0)).is_ok() {
-                print_line!(
+                Notice::NetworkProblem(format!(
                     "a node has connected to {destination}, which is an address of this computer \
                      and not of a node or a role"
-                );
+                ))
+                .send();
                 return Err(io::ErrorKind::ConnectionRefused.into());
             }
             return Ok(None);
@@ -213,9 +204,7 @@ impl Relay {
         let Listener { protocol, mut address } = destination;
         let Some(node) = node else {
             let socket = new_socket(protocol)?;
-            // The dashboard trusts the connections of the lab's user, but a node's program may run as
-            // another. This fails unless the user is root, and only then are there others.
-            let _ = std::os::unix::fs::fchown(&socket, Some(NOBODY), None);
+            disown(&socket);
             return Ok((socket, address));
         };
 
@@ -223,7 +212,9 @@ impl Relay {
         setsockopt(&socket, sockopt::Mark, &node.into())?;
         bind(&socket, SocketAddrV4::new(cables::address_of(GATEWAY), 0))?;
         // Servers trust a client on 127.0.0.1, so one from another computer must not appear as that.
-        if !source.ip().is_loopback() || !address.ip().is_loopback() {
+        let is_real = !address.ip().is_loopback();
+        let is_held = is_real && self.directory.borrow().holders.contains_key(address.ip());
+        if (is_real || !source.ip().is_loopback()) && !is_held {
             address.set_ip(cables::address_of(node));
         }
         Ok((socket, address))
@@ -239,13 +230,57 @@ impl Relay {
     }
 }
 
+/// Starts a task that hands each connection to `carry`.
+pub(super) fn accept_all<F: Future<Output = ()> + Send + 'static>(
+    listener: std::net::TcpListener,
+    carry: impl Fn(TcpStream) -> F + Send + 'static,
+) -> io::Result<JoinHandle<()>> {
+    listener.set_nonblocking(true)?;
+    let listener = TcpListener::from_std(listener)?;
+    Ok(tokio::spawn(async move {
+        loop {
+            match listener.accept().await {
+                Ok((client, _)) => drop(tokio::spawn(carry(client))),
+                Err(_) => tokio::time::sleep(RETRY_INTERVAL).await,
+            }
+        }
+    }))
+}
+
+/// Connects `socket` to the server, and copies in both directions.
+pub(super) async fn splice(
+    client: &mut TcpStream,
+    socket: TcpSocket,
+    server: SocketAddr,
+) -> io::Result<()> {
+    let mut server = socket.connect(server).await?;
+    client.set_nodelay(true)?;
+    server.set_nodelay(true)?;
+    tokio::io::copy_bidirectional_with_sizes(client, &mut server, BUFFER_BYTES, BUFFER_BYTES)
+        .await?;
+    Ok(())
+}
+
+/// After a failure it is too late to refuse the connection, so it is reset.
+pub(super) fn reset_unless_ok(client: &TcpStream, result: &io::Result<()>) {
+    if result.is_err() {
+        let _ = client.set_zero_linger();
+    }
+}
+
+/// The dashboard trusts the connections of the lab's user, but a node's program may run as another.
+/// This does nothing unless the user is root, and only then are there others.
+pub(super) fn disown(socket: &impl AsFd) {
+    let _ = std::os::unix::fs::fchown(socket, Some(NOBODY), None);
+}
+
 /// Passes on what `flow` receives, with `server` as its source, until there is a long silence.
 async fn carry_replies(
     flow: &UdpSocket,
     sender: &UdpSocket,
     server: SocketAddrV4,
     client: SocketAddrV4,
-) {
+) -> io::Result<()> {
     let as_raw = |ip: &Ipv4Addr| libc::in_addr { s_addr: ip.to_bits().to_be() };
     let source = libc::in_pktinfo {
         ipi_ifindex: 0,
@@ -253,15 +288,16 @@ async fn carry_replies(
         ipi_addr: as_raw(&Ipv4Addr::UNSPECIFIED),
     };
     let mut buffer = vec![0; BUFFER_BYTES];
-    while let Ok(Ok(length)) = tokio::time::timeout(UDP_TIMEOUT, flow.recv(&mut buffer)).await {
+    while let Ok(length) = tokio::time::timeout(UDP_TIMEOUT, flow.recv(&mut buffer)).await {
         let _ = socket::sendmsg(
             sender.as_raw_fd(),
-            &[IoSlice::new(&buffer[..length])],
+            &[IoSlice::new(&buffer[..length?])],
             &[ControlMessage::Ipv4PacketInfo(&source)],
             MsgFlags::empty(),
             Some(&SockaddrIn::from(client)),
         );
     }
+    Ok(())
 }
 
 /// Reads a datagram, and returns its length, source and destination.

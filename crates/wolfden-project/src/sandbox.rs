@@ -1,6 +1,6 @@
 //! Finds, damages and restores an application's files.
 //!
-//! Nothing outside the case's folders may change. So symbolic links are never followed, and a file
+//! Nothing outside the test's folders may change. So symbolic links are never followed, and a file
 //! is replaced instead of overwritten, because it may be a hard link.
 
 use std::collections::BTreeMap;
@@ -10,19 +10,21 @@ use std::os::unix::fs::{MetadataExt, fchown, lchown, symlink};
 use std::path::{Path, PathBuf};
 
 use walkdir::{DirEntry, WalkDir};
+use wolfden_os::node_paths::{RESERVATION_FOLDER, SIGNATURE_FILE};
 
-use crate::folders::DISK_METADATA;
+/// What the cluster itself stores on a disk.
+pub const DISK_METADATA: [&str; 2] = [RESERVATION_FOLDER, SIGNATURE_FILE];
 
 /// An application with more data than this gets no [`Backup`].
 const MAX_BACKUP_BYTES: u64 = 256 << 20;
 
 /// The folders whose files may be damaged, as canonical paths.
-pub(super) struct Sandbox(Vec<PathBuf>);
+pub struct Sandbox(Vec<PathBuf>);
 
 /// A regular file as it once was.
 #[derive(Clone, PartialEq, Eq)]
-pub(super) struct SavedFile {
-    pub(super) content: Vec<u8>,
+pub struct SavedFile {
+    pub content: Vec<u8>,
     permissions: fs::Permissions,
     user: u32,
     group: u32,
@@ -30,7 +32,7 @@ pub(super) struct SavedFile {
 
 /// The files of an application that is offline.
 #[derive(Default)]
-pub(super) struct Backup {
+pub struct Backup {
     files: BTreeMap<PathBuf, SavedFile>,
     folders: BTreeMap<PathBuf, Metadata>,
     /// The target of each symbolic link.
@@ -38,7 +40,7 @@ pub(super) struct Backup {
 }
 
 impl SavedFile {
-    pub(super) fn read(path: &Path) -> Option<SavedFile> {
+    pub fn read(path: &Path) -> Option<SavedFile> {
         let metadata = fs::symlink_metadata(path)
             .ok()
             .filter(|metadata| metadata.is_file() && metadata.len() <= MAX_BACKUP_BYTES)?;
@@ -52,7 +54,7 @@ impl SavedFile {
 }
 
 impl Sandbox {
-    pub(super) fn new(folders: &[PathBuf]) -> Sandbox {
+    pub fn new(folders: &[PathBuf]) -> Sandbox {
         Sandbox(
             folders
                 .iter()
@@ -63,7 +65,7 @@ impl Sandbox {
     }
 
     /// Everything but folders and symbolic links.
-    pub(super) fn list(&self) -> BTreeMap<PathBuf, Metadata> {
+    pub fn list(&self) -> BTreeMap<PathBuf, Metadata> {
         let mut entries = self.entries();
         entries.retain(|_, metadata| !metadata.is_dir() && !metadata.is_symlink());
         entries
@@ -92,7 +94,7 @@ impl Sandbox {
     }
 
     /// Does nothing if the file is gone, or its path no longer leads into the sandbox.
-    pub(super) fn remove(&self, path: &Path) -> io::Result<()> {
+    pub fn remove(&self, path: &Path) -> io::Result<()> {
         if !self.contains(path) {
             return Ok(());
         }
@@ -104,12 +106,7 @@ impl Sandbox {
 
     /// Writes a file with the owner and permissions of `original`. Does nothing unless its folder
     /// is in the sandbox.
-    pub(super) fn replace(
-        &self,
-        path: &Path,
-        original: &SavedFile,
-        content: &[u8],
-    ) -> io::Result<()> {
+    pub fn replace(&self, path: &Path, original: &SavedFile, content: &[u8]) -> io::Result<()> {
         if !self.contains(path) {
             return Ok(());
         }
@@ -124,7 +121,7 @@ impl Sandbox {
     }
 
     /// Returns `None` if there is too much data, or a file cannot be read.
-    pub(super) fn back_up(&self) -> Option<Backup> {
+    pub fn back_up(&self) -> Option<Backup> {
         if self.total_bytes() > MAX_BACKUP_BYTES {
             return None;
         }
@@ -142,7 +139,7 @@ impl Sandbox {
         Some(backup)
     }
 
-    pub(super) fn restore(&self, backup: &Backup) -> io::Result<()> {
+    pub fn restore(&self, backup: &Backup) -> io::Result<()> {
         // In reverse order, the contents of a folder come before the folder.
         for (path, metadata) in self.entries().into_iter().rev() {
             if metadata.is_file() && !backup.files.contains_key(&path) {

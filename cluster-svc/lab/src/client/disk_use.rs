@@ -1,8 +1,8 @@
 //! Finds a server whose data survives a failover only because the nodes share this computer.
 //!
-//! Every absolute path is the same file on all nodes, so a client cannot see that its writes are not
-//! on the role's disk. [`DiskUse`] therefore watches the disk during the client's writes. When in
-//! doubt, it assumes that the server uses the disk.
+//! A scenario finds that by undoing a write, but a user's lab must keep its data. [`DiskUse`] therefore
+//! only watches the disk during the client's writes. When in doubt, it assumes that the server uses
+//! the disk.
 
 use std::io;
 use std::path::{Path, PathBuf};
