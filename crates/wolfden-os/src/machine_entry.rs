@@ -36,6 +36,12 @@ pub fn command(program: &Path) -> Command {
     command
 }
 
+/// Whether this process belongs to a separate node, as its Cluster service and its monitors do.
+#[must_use]
+pub fn is_separate() -> bool {
+    env::var_os(SWITCH_VARIABLE).is_some()
+}
+
 /// Whether this process runs on a node that has a network of its own.
 #[must_use]
 pub fn is_inside() -> bool {

@@ -80,6 +80,24 @@ pub(crate) fn run(address: SocketAddr, token: String, built_in: Vec<BuiltIn>) ->
     if shutdown_requested { ExitCode::SUCCESS } else { ExitCode::from(EXIT_SERVICE_LOST) }
 }
 
+/// On a separate node, the service passes the connection as standard input, which spares each call the
+/// lab's relay. Libraries and their programs must not get it.
+fn inherited_connection(address: SocketAddr) -> Option<TcpStream> {
+    cfg_select! {
+        unix => {
+            let input = std::os::fd::AsFd::as_fd(&std::io::stdin()).try_clone_to_owned().ok()?;
+            let socket = TcpStream::from(input);
+            socket.peer_addr().ok().filter(|peer| *peer == address)?;
+            rustix::stdio::dup2_stdin(std::fs::File::open("/dev/null").ok()?).ok()?;
+            Some(socket)
+        }
+        _ => {
+            let _ = address;
+            None
+        }
+    }
+}
+
 /// Performs the handshake, sets up the process-wide callbacks for libraries, and starts the writer
 /// and scheduler threads. The caller reads the service's messages from the returned socket.
 fn connect(
@@ -88,7 +106,8 @@ fn connect(
     built_in: Vec<BuiltIn>,
 ) -> Result<(TcpStream, Arc<Monitor>), HandshakeError> {
     let io_error = |error| HandshakeError::Frame(FrameError::Io(error));
-    let socket = TcpStream::connect_timeout(&address, HANDSHAKE_TIMEOUT)
+    let socket = inherited_connection(address)
+        .map_or_else(|| TcpStream::connect_timeout(&address, HANDSHAKE_TIMEOUT), Ok)
         .map_err(|error| HandshakeError::Connect(address, error))?;
     socket.set_nodelay(true).map_err(io_error)?;
     socket.set_read_timeout(Some(HANDSHAKE_TIMEOUT)).map_err(io_error)?;

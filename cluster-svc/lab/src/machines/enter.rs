@@ -12,7 +12,7 @@ use nix::sched::{CloneFlags, setns};
 use rustix::io::{FdFlags, fcntl_setfd};
 use wolfden_os::{lab_clock, machine_entry};
 
-use super::protocol::ENTER;
+use super::protocol::{ENTER, ENTER_MONITOR};
 
 /// Returns only if it fails.
 pub(super) fn run(
@@ -41,7 +41,8 @@ pub(super) fn run(
 }
 
 fn enter(socket: &Path, node: &str) -> io::Result<()> {
-    let folder = machine_entry::ask(socket, ENTER, node)?;
+    let verb = if machine_entry::is_separate() { ENTER_MONITOR } else { ENTER };
+    let folder = machine_entry::ask(socket, verb, node)?;
     let mut namespaces: Vec<File> = Vec::new();
     for kind in ["user", "net", "uts", "mnt"] {
         let path = Path::new(&folder).join(kind);

@@ -10,8 +10,13 @@ use serde::{Deserialize, Serialize};
 /// The verb whose argument is a [`Layout`].
 pub(crate) const LAYOUT: &str = "layout";
 /// The verb whose argument is a node's name. The answer is the folder with its namespaces.
+#[cfg(target_os = "linux")]
 pub(crate) const ENTER: &str = "enter";
+/// Like [`ENTER`], for a process of the Cluster service. The switch outlasts it.
+#[cfg(target_os = "linux")]
+pub(crate) const ENTER_MONITOR: &str = "enter-monitor";
 /// The folder with a node's own files, below the node's folder.
+#[cfg(target_os = "linux")]
 pub(crate) const FILES_FOLDER: &str = "files";
 
 /// The first line of a switch that has started. Any other says why it has not.

@@ -41,7 +41,7 @@ use std::time::{Duration, Instant};
 
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::fs::inotify;
-use wolfden_os::machine_entry;
+use wolfden_os::{machine_entry, process_info};
 
 use self::files::Files;
 use self::network::Network;
@@ -59,10 +59,20 @@ const EDIT_INTERVAL: Duration = Duration::from_millis(250);
 const MAX_LINGER: Duration = Duration::from_mins(1);
 const USER_NAMESPACE_RESTRICTION: &str = "/proc/sys/kernel/apparmor_restrict_unprivileged_userns";
 
-/// The two have their own locks, so that a witness never waits for the network.
+/// Each part has its own lock, so that a witness never waits for the network.
 struct Machines {
     network: Mutex<Network>,
     files: Mutex<Files>,
+    /// The process IDs of the monitors.
+    monitors: Mutex<Vec<i32>>,
+}
+
+impl Machines {
+    fn live_monitors(&self) -> MutexGuard<'_, Vec<i32>> {
+        let mut monitors = lock(&self.monitors);
+        monitors.retain(|id| process_info::start_time(*id).is_some());
+        monitors
+    }
 }
 
 pub(super) fn main(socket: &Path, folders: &str) -> ExitCode {
@@ -89,6 +99,7 @@ fn run(socket: &Path, folders: &str) -> io::Result<()> {
     let machines = Arc::new(Machines {
         network: Mutex::new(Network::new(socket.with_file_name(".hosts"), shared_dir)?),
         files: Mutex::new(Files::new(folders)),
+        monitors: Mutex::default(),
     });
     let network = &machines.network;
     let requests = UnixListener::bind(socket)?;
@@ -121,7 +132,7 @@ fn run(socket: &Path, folders: &str) -> io::Result<()> {
     loop {
         if !lab.is_finished() {
             lab_seen_at = Instant::now();
-        } else if !lock(network).has_connections_out() || lab_seen_at.elapsed() > MAX_LINGER {
+        } else if machines.live_monitors().is_empty() || lab_seen_at.elapsed() > MAX_LINGER {
             return Ok(());
         }
 
@@ -157,6 +168,10 @@ fn run(socket: &Path, folders: &str) -> io::Result<()> {
 fn answer(machines: &Machines, mut stream: UnixStream) -> io::Result<()> {
     let request = io::read_to_string(&stream)?;
     let (verb, argument) = request.split_once('\n').unwrap_or_default();
+    if verb == protocol::ENTER_MONITOR {
+        let peer = rustix::net::sockopt::socket_peercred(&stream)?;
+        machines.live_monitors().push(peer.pid.as_raw_pid());
+    }
     let answer = match carry_out(machines, verb, argument) {
         Ok(result) => format!("+{result}"),
         Err(error) => format!("-{error}"),
@@ -165,13 +180,13 @@ fn answer(machines: &Machines, mut stream: UnixStream) -> io::Result<()> {
 }
 
 fn carry_out(
-    Machines { network, files }: &Machines,
+    Machines { network, files, .. }: &Machines,
     verb: &str,
     argument: &str,
 ) -> io::Result<String> {
     match verb {
         protocol::LAYOUT => lock(network).set_layout(serde_json::from_str(argument)?)?,
-        protocol::ENTER => {
+        protocol::ENTER | protocol::ENTER_MONITOR => {
             // The program may connect to a server that has just started, such as its Cluster service.
             lock(network).refresh()?;
             let (number, namespaces) = lock(network).find(argument)?;

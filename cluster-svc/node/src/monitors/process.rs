@@ -3,6 +3,7 @@
 //! Each process's task ends with exactly one [`MonitorEvent::Ended`], sent only once the process
 //! and all its descendants are gone. Its output goes to the cluster log line by line.
 
+use std::os::fd::OwnedFd;
 use std::path::PathBuf;
 use std::process::{ExitStatus, Stdio};
 use std::sync::Arc;
@@ -152,8 +153,12 @@ impl MonitorProcess {
         let (lock, file) = service_lock.create_monitor_lock()?;
 
         let mut command = Command::from(wolfden_os::machine_entry::command(&config.executable));
+        let mut input = Stdio::null();
         match program {
             MonitorProgram::Native => {
+                if wolfden_os::machine_entry::is_separate() {
+                    input = OwnedFd::from(std::net::TcpStream::connect(address)?).into();
+                }
                 if let Some(folders) = &config.folders {
                     folders.apply(command.as_std_mut())?;
                 }
@@ -183,7 +188,7 @@ impl MonitorProcess {
             // read-only.
             .env_remove(token::TOKEN_VARIABLE)
             .envs(umask::user_umask_env())
-            .stdin(Stdio::null())
+            .stdin(input)
             .stdout(Stdio::piped())
             .stderr(Stdio::piped())
             .spawn()?;

@@ -7,7 +7,6 @@ use std::net::Ipv4Addr;
 use std::os::unix::fs::{FileExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
 use std::{future, io, thread};
 
 use clusres::network::claim_records;
@@ -82,7 +81,6 @@ impl Network {
             refusals: gateway.run(|_| Refusals::new())?,
             gateway,
             directory: receiver,
-            connections_out: AtomicUsize::new(0),
         });
         runtime.block_on(async { relay.open_door() })?;
 
@@ -197,10 +195,6 @@ impl Network {
         let node = self.layout.nodes.iter().find(|node| node.name == name);
         let node = node.ok_or_else(|| io::Error::other("the lab has no such node"))?;
         Ok((node.number, self.machines[&node.number].namespaces.clone()))
-    }
-
-    pub(super) fn has_connections_out(&self) -> bool {
-        self.relay.connections_out.load(Ordering::Relaxed) > 0
     }
 
     fn add_machine(&mut self, number: u16) -> io::Result<()> {

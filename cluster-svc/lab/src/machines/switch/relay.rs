@@ -5,7 +5,6 @@ use std::io::{self, IoSlice, IoSliceMut};
 use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4};
 use std::os::fd::{AsFd, AsRawFd, OwnedFd};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use nix::libc;
@@ -45,8 +44,6 @@ pub(super) struct Relay {
     pub(super) gateway: Namespaces,
     pub(super) refusals: Refusals,
     pub(super) directory: watch::Receiver<Directory>,
-    /// How many TCP connections lead out of the lab.
-    pub(super) connections_out: AtomicUsize,
 }
 
 impl Relay {
@@ -85,11 +82,8 @@ impl Relay {
     }
 
     async fn carry(self: Arc<Self>, mut client: TcpStream, direction: Direction) {
-        let count = usize::from(direction == Direction::Out);
-        self.connections_out.fetch_add(count, Ordering::Relaxed);
         let result = self.copy(&mut client, direction).await;
         reset_unless_ok(&client, &result);
-        self.connections_out.fetch_sub(count, Ordering::Relaxed);
     }
 
     async fn copy(&self, client: &mut TcpStream, direction: Direction) -> io::Result<()> {
