@@ -196,7 +196,8 @@ fn check_write_commands(shell: &Shell, lab: &Lab) {
     shell.run_ok(&["group", "set", "Web", "Priority="]);
     assert_eq!(lab.get("/groups/Web/properties")["Priority"]["Value"], 2000);
     shell.run_ok(&["lab", "cut", "n1", "n2"]);
-    shell.run_ok(&["lab", "heal"]);
+    // The nodes may notice the cut only after it has ended.
+    shell.run_ok(&["lab", "heal", "--wait"]);
     lab.wait_for_nodes(&["n1", "n2", "n3"], "Up");
     lab.wait_for_state("/groups/Web", "Online");
 }

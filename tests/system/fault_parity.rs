@@ -198,8 +198,8 @@ fn demo_does_what_the_forecast_says_and_reports_what_it_cannot_do() {
         shows 'Cluster Disk 1 is still failed.*cluster resource online' cluster lab heal
         cluster resource online 'Cluster Disk 1' --wait
 
-        shows 'clients on this computer' cluster lab unplug n3
-        shows 'clients on this computer' cluster events --why
+        shows 'servers on this computer' cluster lab unplug n3
+        shows 'servers on this computer' cluster events --why
         shows Healed cluster lab heal --wait
 
         cluster resource fault 'Sample Script' Offline delay 3s

@@ -33,7 +33,5 @@ END
         grep -x 'n2: n2 n2' "$seen"
         test ! -e data -a ! -e ~/data
         eventually grep 'the shutdown failed.*exit code 73' ../lab/n1/log/cluster.log
-
-        shows "programs can still reach each other" cluster lab cut n1 n2
         cluster down"#]);
 }

@@ -21,6 +21,7 @@ project() {
 cluster = { timing = "lab", properties.SameSubnetThreshold = 24 }
 nodes = [{ name = "n1" }, { name = "n2" }]
 client = { resource = "Primary", command = "sh client.sh" }
+lab.shared = ["."]
 groups = [
     { name = "Role", owner = "n1", resources = [{ name = "Primary", $1 }] },
     { name = "Other", owner = "n2", resources = [{ name = "Replica", $2 }] },
@@ -85,6 +86,7 @@ fn client_writes_during_a_cut_which_cannot_be_judged() {
         PROJECT,
         r#"
         project "$server" "$idle"
+        echo 'lab.separate = false' >>cluster.toml
         scenario 'cut n1 n2' 'wait 3s' 'restore n1 n2'
         exits 125 cluster scenario run test.scenario --junit report.xml
         grep '<error message="could not judge a cut.*cut-not-imposed' report.xml
@@ -93,7 +95,7 @@ fn client_writes_during_a_cut_which_cannot_be_judged() {
 
         up cluster.toml --wait
         cluster lab client
-        cluster lab cut n1 n2
+        shows 'programs can still reach each other' cluster lab cut n1 n2
         cluster lab heal --wait
         exits 125 cluster lab client
         accept cut-not-imposed

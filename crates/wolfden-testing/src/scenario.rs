@@ -148,6 +148,9 @@ pub fn run_with(text: &str, libraries: &[Library], options: &Options) -> Report 
     let mut end = cluster.shut_down();
     if report.verdict == Verdict::Passed {
         end = end.and_then(|()| cluster.finish_client());
+    }
+    // Later storms would get the same answer as the first.
+    if report.verdict == Verdict::Passed && options.storm_seed.is_none_or(|seed| seed == 1) {
         let set_up = || SecondCluster::start(new_cluster(), &parsed);
         end = end.and_then(|()| Ok(cluster.judge_moved_data(set_up)?));
     }

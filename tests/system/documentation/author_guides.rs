@@ -267,6 +267,7 @@ END
 chmod +x front.sh
 cat >tiers.toml <<'END'
 nodes = [{ name = "a" }]
+lab.shared = ["."]
 client = { resource = "Front", command = "test -s ready", probe = true }
 [[groups]]
 name = "Stack"

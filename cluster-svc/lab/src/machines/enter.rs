@@ -51,5 +51,9 @@ fn enter(socket: &Path, node: &str) -> io::Result<()> {
             namespaces.push(File::open(path)?);
         }
     }
-    Ok(namespaces.iter().try_for_each(|namespace| setns(namespace, CloneFlags::empty()))?)
+    // Entering a mount namespace leaves a chroot.
+    let root = File::open(Path::new(&folder).with_file_name("root"))?;
+    namespaces.iter().try_for_each(|namespace| setns(namespace, CloneFlags::empty()))?;
+    rustix::process::fchdir(root)?;
+    std::os::unix::fs::chroot(".")
 }

@@ -52,7 +52,8 @@ use crate::print_line;
 const POLL_INTERVAL: Timespec = Timespec { tv_sec: 0, tv_nsec: 50_000_000 };
 /// A socket that opens while another closes is found only by a look at all of them.
 const REFRESH_INTERVAL: Duration = Duration::from_secs(2);
-const PAUSE_PER_WORK: u32 = 4;
+/// Thousands of addresses can move at once, and their roles need the processor.
+const PAUSE_PER_ADDRESS: Duration = Duration::from_micros(100);
 /// How soon a running program sees an edit of this computer's files.
 const EDIT_INTERVAL: Duration = Duration::from_millis(250);
 /// If the lab is killed, its nodes still need the switch while they take their roles offline.
@@ -149,16 +150,17 @@ fn run(socket: &Path, folders: &str) -> io::Result<()> {
         let has_claim = is_watching != was_watching
             || poll(&mut [PollFd::new(&claims, PollFlags::IN)], Some(&POLL_INTERVAL)) == Ok(1);
 
-        let began = Instant::now();
         let result = if has_claim || refreshed_at.elapsed() > REFRESH_INTERVAL {
             while rustix::io::read(&claims, &mut [0; 4096]).is_ok() {}
-            refreshed_at = began;
+            refreshed_at = Instant::now();
             lock(network).refresh()
         } else {
             lock(network).poll()
         };
-        // Thousands of addresses can move at once, and their roles need the processor.
-        thread::sleep((began.elapsed() * PAUSE_PER_WORK).min(REFRESH_INTERVAL));
+        if has_claim {
+            let addresses = lock(network).address_count();
+            thread::sleep(PAUSE_PER_ADDRESS * addresses as u32);
+        }
         if let Err(error) = result {
             Notice::NetworkProblem(format!("the nodes' network was not updated: {error}")).send();
         }

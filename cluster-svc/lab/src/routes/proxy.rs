@@ -25,7 +25,7 @@ use wolfden_view::wait::{Goal, Machine};
 use wolfden_view::{Accepted, parse_level};
 
 use crate::discovery;
-use crate::nodes::{configuration, health, settling};
+use crate::nodes::{configuration, health, separation, settling};
 use crate::routes::wait::WaitLimit;
 use crate::state::LabState;
 
@@ -133,7 +133,13 @@ pub(crate) async fn forward(State(lab): State<Arc<LabState>>, request: Request) 
     let mut last_reason = String::new();
     for api in lab.ranked_apis_avoiding(to_evict) {
         match forwarded.send_to(&lab, &api).await {
-            ForwardOutcome::Final(response) => return response,
+            ForwardOutcome::Final(response) => {
+                // Whoever has waited for a role expects to reach it.
+                if parts.uri.query().is_some_and(|query| query.contains("wait")) {
+                    separation::refresh(&lab).await;
+                }
+                return response;
+            }
             ForwardOutcome::Fallback(response) => drop(fallback.get_or_insert(response)),
             ForwardOutcome::NoEffect(reason) => last_reason = reason,
             ForwardOutcome::Unknown(reason) => {

@@ -58,7 +58,7 @@ impl fmt::Display for Listener {
 /// The numbers of sockets in a network namespace. Reading them costs a hundredth of [`list`].
 pub(super) struct Counts {
     files: Vec<File>,
-    known: Vec<String>,
+    known: String,
 }
 
 impl Counts {
@@ -66,17 +66,18 @@ impl Counts {
     pub(super) fn open() -> Counts {
         // The second file is missing if Linux has no IPv6.
         let paths = ["/proc/thread-self/net/sockstat", "/proc/thread-self/net/sockstat6"];
-        Counts { files: paths.into_iter().flat_map(File::open).collect(), known: Vec::new() }
+        Counts { files: paths.into_iter().flat_map(File::open).collect(), known: String::new() }
     }
 
     pub(super) fn have_changed(&mut self) -> bool {
-        let mut current: Vec<String> = Vec::new();
+        let mut current = String::new();
         for file in &self.files {
             let mut buffer = [0; 512];
             let length = file.read_at(&mut buffer, 0).unwrap_or_default();
             // A line is like `TCP: inuse 3 orphan 0`. Some later numbers count all namespaces.
-            let text = String::from_utf8_lossy(&buffer[..length]);
-            current.extend(text.lines().filter_map(|line| line.split(' ').nth(2)).map(Into::into));
+            for line in str::from_utf8(&buffer[..length]).unwrap_or_default().lines().take(3) {
+                current.extend([line.split(' ').nth(2).unwrap_or_default(), " "]);
+            }
         }
         std::mem::replace(&mut self.known, current) != self.known
     }

@@ -7,6 +7,7 @@ use std::net::Ipv4Addr;
 use std::os::unix::fs::{FileExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::time::{Duration, Instant};
 use std::{future, io, thread};
 
 use clusres::network::claim_records;
@@ -25,6 +26,9 @@ use super::relay::Relay;
 use super::{cables, ipv6, rules};
 use crate::machines::protocol::{Layout, Notice};
 
+/// How often a poll looks at this computer's sockets, whose number changes with every connection.
+const OUTSIDE_INTERVAL: Duration = Duration::from_millis(200);
+
 pub(super) struct Network {
     layout: Layout,
     machines: BTreeMap<u16, Machine>,
@@ -37,6 +41,7 @@ pub(super) struct Network {
     netlink: NetlinkSocket,
     counts: Counts,
     outside: Listeners,
+    outside_seen_at: Instant,
     hosts_file: PathBuf,
     shared_dir: PathBuf,
 }
@@ -95,6 +100,7 @@ impl Network {
             netlink: NetlinkSocket::new(),
             counts: Counts::open(),
             outside: Listeners::default(),
+            outside_seen_at: Instant::now(),
             hosts_file,
             shared_dir: shared_dir.to_owned(),
         })
@@ -140,7 +146,9 @@ impl Network {
                 unplugged.filter(|cut| cut.address.is_none()).map(|cut| cut.to).collect();
         }
         for (number, machine) in &mut self.machines {
-            machine.set_real_addresses(*number, &directory)?;
+            if is_thorough {
+                machine.set_real_addresses(*number, &directory)?;
+            }
             if machine.counts.have_changed() || is_thorough {
                 let Listeners { mut ipv4, mut ipv6 } = machine.namespaces.run(listeners::list)?;
                 ipv4.retain(|found| {
@@ -163,7 +171,9 @@ impl Network {
             self.publish_ipv6(&directory);
         }
 
-        if self.counts.have_changed() || is_thorough {
+        let is_due = self.outside_seen_at.elapsed() >= OUTSIDE_INTERVAL;
+        if (is_due && self.counts.have_changed()) || is_thorough {
+            self.outside_seen_at = Instant::now();
             let mut outside = listeners::list(&mut self.netlink)?;
             outside.ipv4.retain(|found| found.is_local() && !self.published.contains_key(found));
             outside.ipv6.retain(|port| !self.published_ipv6.contains_key(port));
@@ -195,6 +205,10 @@ impl Network {
         let node = self.layout.nodes.iter().find(|node| node.name == name);
         let node = node.ok_or_else(|| io::Error::other("the lab has no such node"))?;
         Ok((node.number, self.machines[&node.number].namespaces.clone()))
+    }
+
+    pub(super) fn address_count(&self) -> usize {
+        self.directory.borrow().holders.len()
     }
 
     fn add_machine(&mut self, number: u16) -> io::Result<()> {
