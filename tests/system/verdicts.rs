@@ -102,6 +102,8 @@ fn client_writes_during_a_cut_which_cannot_be_judged() {
         cluster apply cluster.toml
         exits 0 cluster lab client
         cluster down
+        # The cut lasts until the client has been checked, by when the role may have moved.
+        accept files-shared
         exits 0 cluster scenario run test.scenario
         grep 'Not checked: a cut.*It is known' out
 
