@@ -113,9 +113,10 @@ fn only_one_side_of_a_cut_wins_a_witness_in_tmp() {
         cluster group move 'Cluster Group' n1 --wait
         test -z "$(find lab/n?/files -name Witness.log)"
         test -e $share/*/Witness.log
+        with_quorum() { for node in n1 n2; do cluster --cluster $node --consistent node list >&2 && echo $node; done | wc -l; }
+        test $(with_quorum) = 2
         cluster lab cut n1 n2 --wait
-        has_one_winner() { test "$(cluster node list | grep -cw Up)" = 1; }
-        eventually has_one_winner
+        test $(with_quorum) = 1
         cluster lab show
         fails shows -i 'split brain' cluster events --why
         cluster down --delete

@@ -12,7 +12,7 @@ use wolfden_sim::fault::Fault;
 use wolfden_sim::scenario::parse_file_with;
 use wolfden_sim::scenario::script::{Action, Script, Setup, Step, StepKind};
 
-use crate::project::tested_types;
+use crate::project::{DiskEvidence, tested_types};
 use crate::scenario::{self, Library, LoadError, Report, Verdict, cluster_loader};
 
 /// The options for scenarios whose resources run a library.
@@ -50,6 +50,7 @@ pub struct LibraryScenario {
     pub needs_libraries: bool,
     /// The resource of the file's client, if it is only simulated, so that the client is not run.
     unchecked_resource: Option<String>,
+    evidence: DiskEvidence,
 }
 
 impl LibraryOptions {
@@ -108,7 +109,14 @@ impl LibraryOptions {
             file: file.to_owned(),
             ..defaults
         };
-        Ok(LibraryScenario { libraries, options, types, needs_libraries, unchecked_resource })
+        Ok(LibraryScenario {
+            libraries,
+            options,
+            types,
+            needs_libraries,
+            unchecked_resource,
+            evidence: DiskEvidence::new(),
+        })
     }
 }
 
@@ -117,7 +125,7 @@ impl LibraryScenario {
     #[must_use]
     pub fn run(&self, text: &str, storm_seed: Option<u64>, records_history: bool) -> Report {
         let options = scenario::Options { storm_seed, records_history, ..self.options.clone() };
-        let mut report = scenario::run_with(text, &self.libraries, &options);
+        let mut report = scenario::run_again(text, &self.libraries, &options, &self.evidence);
 
         if report.verdict <= Verdict::Unjudged {
             if let Some(resource) = &self.unchecked_resource {

@@ -1,5 +1,6 @@
 //! A scenario's `setup` file: its roles run their real libraries, and its client checks them.
 
+use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{Ipv4Addr, TcpListener};
 use std::path::{Path, PathBuf};
@@ -25,6 +26,9 @@ use crate::error::StepError;
 use crate::library::Library;
 use crate::providers::{self, DISK_TYPE};
 use crate::second_cluster::SecondCluster;
+
+/// What undoing a write on the disks has left unchecked. All storms of a scenario share it.
+pub(crate) type DiskEvidence = OnceCell<Option<Unchecked>>;
 
 /// The file's client, and what it has seen.
 pub(crate) struct ClientCheck {
@@ -265,14 +269,18 @@ impl Cluster {
     /// been shut down.
     pub(crate) fn judge_moved_data(
         &mut self,
+        evidence: &DiskEvidence,
         set_up: impl FnOnce() -> Result<SecondCluster, String>,
     ) -> Result<(), DataOutsideDisk> {
         let Some(check) = self.client.as_mut() else { return Ok(()) };
         if check.nodes.len() < 2 || check.client.command.probe {
             return Ok(());
         }
-        check.of_data = if check.has_disk {
-            data_location::judge_disks(&check.client.command, &check.accepted, set_up)?
+        check.of_data = if let Some(known) = evidence.get() {
+            known.clone()
+        } else if check.has_disk {
+            let found = data_location::judge_disks(&check.client.command, &check.accepted, set_up)?;
+            evidence.get_or_init(|| found).clone()
         } else {
             let reason = "the nodes share this computer's files in virtual time";
             Some(data_location::judge_shared_files(reason, &check.accepted))

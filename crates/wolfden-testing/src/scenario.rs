@@ -47,6 +47,7 @@ pub use wolfden_sim::scenario::{Failure, Report, Verdict};
 
 use crate::error::StepError;
 pub use crate::library::{Library, LoadError};
+use crate::project::DiskEvidence;
 use crate::providers::{ADDRESS_TYPE, DISK_TYPE};
 use crate::second_cluster::SecondCluster;
 use crate::{Cluster, Fault, storm};
@@ -106,6 +107,16 @@ pub fn run(text: &str, libraries: &[Library], real_time_limit: Duration) -> Repo
 /// Runs a scenario with additional options. The log of a storm is not compared.
 #[must_use]
 pub fn run_with(text: &str, libraries: &[Library], options: &Options) -> Report {
+    run_again(text, libraries, options, &DiskEvidence::new())
+}
+
+/// Runs a scenario whose earlier runs may have shown already where its data is.
+pub(crate) fn run_again(
+    text: &str,
+    libraries: &[Library],
+    options: &Options,
+    evidence: &DiskEvidence,
+) -> Report {
     let new_cluster = || {
         let cluster = Cluster::unformed().real_time_limit(options.real_time_limit);
         cluster.host.borrow_mut().libraries = libraries.to_vec();
@@ -149,10 +160,9 @@ pub fn run_with(text: &str, libraries: &[Library], options: &Options) -> Report 
     if report.verdict == Verdict::Passed {
         end = end.and_then(|()| cluster.finish_client());
     }
-    // Later storms would get the same answer as the first.
-    if report.verdict == Verdict::Passed && options.storm_seed.is_none_or(|seed| seed == 1) {
+    if report.verdict == Verdict::Passed {
         let set_up = || SecondCluster::start(new_cluster(), &parsed);
-        end = end.and_then(|()| Ok(cluster.judge_moved_data(set_up)?));
+        end = end.and_then(|()| Ok(cluster.judge_moved_data(evidence, set_up)?));
     }
     if let Err(error) = end {
         report.failures.push(Failure::at(last_line, format!("at the end: {error}")));
