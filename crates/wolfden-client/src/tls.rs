@@ -96,8 +96,8 @@ pub(crate) fn foreign_server_message(address: &str) -> String {
 )]
 pub fn provider() -> Arc<CryptoProvider> {
     let mut provider = rustls::crypto::ring::default_provider();
-    // Its first choice, P-384, makes every handshake several times as expensive.
-    provider.kx_groups.sort_by_key(|group| group.name() != rustls::NamedGroup::X25519);
+    // P-384 makes a handshake several times as expensive, and a server that has it always asks for it.
+    provider.kx_groups.retain(|group| group.name() != rustls::NamedGroup::secp384r1);
     Arc::new(provider)
 }
 

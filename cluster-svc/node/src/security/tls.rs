@@ -429,6 +429,19 @@ mod tests {
     }
 
     #[tokio::test]
+    async fn handshake_needs_no_second_key_exchange() -> io::Result<()> {
+        let state = tls_with_secret(&Secret::generate(), "n1").state.get();
+        let (caller, listener) = tokio::io::duplex(1 << 16);
+        let name = IpAddr::from([10, 0, 0, 1]).into();
+        let (client, _server) = tokio::try_join!(
+            state.connector.connect(name, caller),
+            state.peer_acceptor.accept(listener)
+        )?;
+        assert_eq!(client.get_ref().1.handshake_kind(), Some(rustls::HandshakeKind::Full));
+        Ok(())
+    }
+
+    #[tokio::test]
     async fn only_nodes_with_the_same_authority_connect() {
         let secret = Secret::generate();
         let (client_result, server_result) =
