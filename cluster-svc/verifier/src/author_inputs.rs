@@ -10,7 +10,6 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
 use resapi_sys_mock::property_list::{Description, Format};
-use rustix::process::{Pid, Signal, kill_process_group};
 use wolfden_api::names::{fold, node_variables, same};
 use wolfden_api::registry::{Value, ValueType};
 use wolfden_config::{Reference, Setting};
@@ -18,6 +17,8 @@ use wolfden_instrumentation::protocol::TEST_DIR_VARIABLE;
 use wolfden_node::wine::standalone_session::StandaloneSession;
 use wolfden_os::lab_clock::Instant;
 use wolfden_os::node_folders::NodeFolders;
+use wolfden_os::process_info::is_running;
+use wolfden_os::process_set::ProcessSet;
 use wolfden_os::programs::tethered_shell;
 
 use crate::LibraryTest;
@@ -35,6 +36,8 @@ pub(super) const DISK_VARIABLE: &str = "WOLFDEN_TEST_DISK";
 const OUTPUT_FILE: &str = "commands.log";
 /// Time limit of the `--before` command.
 const BEFORE_TIMEOUT: Duration = Duration::from_secs(60);
+/// How long killed commands may take to exit.
+const EXIT_TIMEOUT: Duration = Duration::from_secs(10);
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 /// The port that was chosen for each `[[free port N]]`, by N.
@@ -347,21 +350,24 @@ impl HelperCommands {
         }
     }
 
-    /// Kills the commands and their descendants.
+    /// Kills the commands and their descendants, and waits until they have released their ports and
+    /// files for the next case.
     pub(super) fn kill(&mut self) {
+        // The pid of an exited child may have been reused. Its descendants are killed when the pipe
+        // closes.
+        let running = self.children.iter_mut().filter_map(|child| {
+            matches!(child.try_wait(), Ok(None)).then(|| child.id().cast_signed())
+        });
+        let killed =
+            ProcessSet { process_groups: running.collect(), ..ProcessSet::default() }.kill();
         for child in &mut self.children {
-            // The pid of an exited child may have been reused. Its descendants are killed when the
-            // pipe closes.
-            let is_running = matches!(child.try_wait(), Ok(None));
-            if is_running
-                && let Some(group) = i32::try_from(child.id()).ok().and_then(Pid::from_raw)
-            {
-                // It may have exited in the meantime.
-                let _ = kill_process_group(group, Signal::KILL);
-            }
-
             // Closes the pipe, too.
             let _ = child.wait();
+        }
+
+        let started = Instant::now();
+        while killed.iter().copied().any(is_running) && started.elapsed() < EXIT_TIMEOUT {
+            std::thread::sleep(POLL_INTERVAL);
         }
     }
 }
@@ -495,6 +501,18 @@ mod tests {
         }
     }
 
+    #[cfg(target_os = "linux")]
+    #[test]
+    fn service_has_released_everything_when_its_case_ends() -> Result<()> {
+        let (_root, folders) = folders();
+        // A process closes its files only after it has freed its memory.
+        let service = "cd $WOLFDEN_TEST_DIR; exec 9>lock; flock 9; \
+            dd if=/dev/zero bs=200M count=1 | { head -c 1 >up; sleep 600; }";
+        let before = "until test -s $WOLFDEN_TEST_DIR/up; do sleep 0.01; done";
+        drop(HelperCommands::launch(&[given(service)], Some(before), &folders, None)?);
+        Ok(File::open(folders.common().join("lock"))?.try_lock()?)
+    }
+
     #[test]
     fn service_command_starts_ahead_of_the_before_command() {
         let (_root, folders) = folders();
@@ -522,7 +540,7 @@ mod tests {
         drop(commands.children[0].stdin.take());
         assert_eq!(
             commands.children[0].wait().expect("a child of this process").signal(),
-            Some(Signal::KILL.as_raw())
+            Some(rustix::process::Signal::KILL.as_raw())
         );
         commands.start(tethered_shell("sleep 600"), &folders, None).expect("it starts");
         let problem =

@@ -247,8 +247,9 @@ client = { resource = "Agent", command = "$client" }
 lab.services.sample = "./sample-server 127.0.9.77 7400"
 groups = [{ name = "Role", resources = [{ name = "Agent", type = "Generic Script", parameters.ScriptFilepath = "./agent.sh" }] }]
 END
-cluster dll test services.toml --type "Generic Script" --before "until $client read; do sleep 0.1; done" --only 'online and offline' >report
-grep 'no problems found' report && grep "each of the file's services has run only once" report
+cluster dll test services.toml --type "Generic Script" --before "until $client read; do sleep 0.1; done" --only 'online and offline' | tee report
+grep 'no problems found' report
+grep "each of the file's services has run only once" report
 
 ./sample-server 127.0.9.77 7400 &
 trap "kill $!" EXIT
