@@ -80,7 +80,8 @@ fn exec_program(args: &[OsString]) -> Result<Infallible, WineError> {
         .with_file_name(prefix::PREFIX_DIR);
     let installation =
         installation::find(&wolfden_os::current_exe().map_err(WineError::OwnExecutable)?)?;
-    prefix::ensure(&prefix, &installation)?;
+    // The standard output is the program's.
+    prefix::ensure(&prefix, &installation, |text| eprintln!("{text}"))?;
     prefix::copy_drives(Path::new(run_dir), &prefix);
 
     // Wolfden's own Windows programs are found by bare name.
@@ -114,7 +115,7 @@ fn exec_program(args: &[OsString]) -> Result<Infallible, WineError> {
 /// Creates the prefix if needed, and keeps its Wine session alive until standard input closes.
 fn exec_keeper() -> Result<Infallible, WineError> {
     let (installation, prefix) = config_from_env()?;
-    prefix::ensure(&prefix, &installation)?;
+    prefix::ensure(&prefix, &installation, |text| println!("{text}"))?;
     if let Some(run_dir) =
         std::env::var_os(READY_VARIABLE).as_ref().and_then(|ready| Path::new(ready).parent())
     {

@@ -55,11 +55,15 @@ pub(super) const HOSTS_FILE: &str = "hosts";
 pub(super) const ENDPOINT_FILE: &str = "drive_c/windows/Cluster/endpoint.txt";
 
 /// Makes the prefix of a node when there is none, and gives it the files of this installation.
-/// Takes seconds the first time.
+/// Takes seconds the first time, and then tells `notify` why.
 ///
 /// # Errors
 /// When Wine is too old or fails to initialize a prefix, or on a file system error.
-pub(crate) fn ensure(prefix: &Path, installation: &Installation) -> Result<(), WineError> {
+pub(crate) fn ensure(
+    prefix: &Path,
+    installation: &Installation,
+    notify: fn(&str),
+) -> Result<(), WineError> {
     let io_error = |error| WineError::directory(prefix, error);
     // A monitor and an application may want it at the same moment.
     let lock = OpenOptions::new()
@@ -70,7 +74,7 @@ pub(crate) fn ensure(prefix: &Path, installation: &Installation) -> Result<(), W
     let lock = lock.map_err(io_error)?;
     lock_exclusive(&lock).map_err(io_error)?;
 
-    create_if_missing(prefix, installation)?;
+    create_if_missing(prefix, installation, notify)?;
     stub_programs::replace(prefix, &installation.windows_dir).map_err(io_error)?;
     install_cluster_files(prefix, &installation.windows_dir).map_err(io_error)
 }
@@ -133,11 +137,15 @@ pub(super) fn preload_resolver(command: &mut Command, installation: &Installatio
     }
 }
 
-fn create_if_missing(prefix: &Path, installation: &Installation) -> Result<(), WineError> {
+fn create_if_missing(
+    prefix: &Path,
+    installation: &Installation,
+    notify: fn(&str),
+) -> Result<(), WineError> {
     if prefix.join(REGISTRY_FILE).is_file() {
         return Ok(());
     }
-    let template = ensure_template(&templates_dir(prefix), installation)?;
+    let template = ensure_template(&templates_dir(prefix), installation, notify)?;
     private_files::create_dir(prefix).map_err(|error| WineError::directory(prefix, error))?;
     copy_missing(&template, prefix)
         .map_err(|error| WineError::CopyPrefix { prefix: prefix.to_owned(), error })
@@ -185,7 +193,11 @@ fn templates_dir(prefix: &Path) -> PathBuf {
 }
 
 /// The template for this version of Wine; made when it is not there. One process at a time.
-fn ensure_template(dir: &Path, installation: &Installation) -> Result<PathBuf, WineError> {
+fn ensure_template(
+    dir: &Path,
+    installation: &Installation,
+    notify: fn(&str),
+) -> Result<PathBuf, WineError> {
     let version = wine_version(&installation.loader)?;
     let name: String = version
         .chars()
@@ -209,11 +221,11 @@ fn ensure_template(dir: &Path, installation: &Installation) -> Result<PathBuf, W
 
     remove_tree(&staging)?;
     private_files::create_dir(&staging).map_err(io_error)?;
-    println!(
+    notify(&format!(
         "creating a Windows registry and drive C: for {version} in {}; this takes a few seconds \
          and happens only once",
         template.display()
-    );
+    ));
     run_wineboot(&staging, installation)?;
 
     let system = staging.join(SYSTEM_DIR);
