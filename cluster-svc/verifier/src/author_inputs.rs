@@ -17,7 +17,7 @@ use wolfden_instrumentation::protocol::TEST_DIR_VARIABLE;
 use wolfden_node::wine::standalone_session::StandaloneSession;
 use wolfden_os::lab_clock::Instant;
 use wolfden_os::node_folders::NodeFolders;
-use wolfden_os::process_info::is_running;
+use wolfden_os::process_info::start_time;
 use wolfden_os::process_set::ProcessSet;
 use wolfden_os::programs::tethered_shell;
 
@@ -366,7 +366,9 @@ impl HelperCommands {
         }
 
         let started = Instant::now();
-        while killed.iter().copied().any(is_running) && started.elapsed() < EXIT_TIMEOUT {
+        while killed.iter().any(|pid| start_time(*pid).is_some())
+            && started.elapsed() < EXIT_TIMEOUT
+        {
             std::thread::sleep(POLL_INTERVAL);
         }
     }
