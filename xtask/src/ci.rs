@@ -270,8 +270,9 @@ impl Step {
             Step::Doctest => {
                 return run_libtest(&mut cargo("test --locked --workspace --doc --no-fail-fast"));
             }
+            // The lints run before the pages are written, and nobody would read those.
             Step::Doc => run(cargo("doc --locked --workspace --no-deps --keep-going")
-                .env("RUSTDOCFLAGS", "-D warnings"))?,
+                .env("RUSTDOCFLAGS", "-D warnings --emit=dep-info"))?,
             Step::Macos => {
                 ensure_target(target::MACOS)?;
                 run(release_script("check-macos.sh").arg(crate::build_cluster()?))?;
