@@ -141,9 +141,10 @@ done
 
 # A single storm, whatever its seed.
 cd c/lossy
-storm() { make && cluster scenario run tests/failover.scenario --seed 7; }
-server=sample-server.c test=storm
-check "s|\"numbers\"|\"$PWD/numbers\"|" "undone on the role's disk""#;
+sed -i "s|\"numbers\"|\"$PWD/numbers\"|" sample-server.c
+make
+cluster scenario run tests/failover.scenario --seed 7 >report && exit 1
+grep "undone on the role's disk" report"#;
 
 /// A server that never listens fails each template's test at its first Online, with its output.
 const SERVERS_THAT_CANNOT_START: &str = r#"printf '#!/bin/sh\necho "the licence has expired"\nexec sleep 600\n' >server

@@ -41,7 +41,7 @@ const DEFAULT_WAIT_S: u32 = 60;
 
 /// How many sequences each test runs, unless `WOLFDEN_SEQUENCES` asks for more in labs.
 const LAB_SEQUENCES: u64 = 1;
-const SIMULATED_SEQUENCES: u64 = 40;
+const SIMULATED_SEQUENCES: u64 = 16;
 /// The seeds are divided among this many tests, which run at the same time.
 const LAB_TESTS: u64 = 4;
 
