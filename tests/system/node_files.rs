@@ -113,7 +113,8 @@ fn only_one_side_of_a_cut_wins_a_witness_in_tmp() {
         cluster group move 'Cluster Group' n1 --wait
         test -z "$(find lab/n?/files -name Witness.log)"
         test -e $share/*/Witness.log
-        with_quorum() { for node in n1 n2; do cluster --cluster $node --consistent node list >&2 && echo $node; done | wc -l; }
+        apis=$(cluster lab show --json | grep ApiAddress | cut -d'"' -f4)
+        with_quorum() { for api in $apis; do cluster --cluster $api --consistent node list >&2 && echo $api; done | wc -l; }
         test $(with_quorum) = 2
         cluster lab cut n1 n2 --wait
         test $(with_quorum) = 1
