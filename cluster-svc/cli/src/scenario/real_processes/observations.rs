@@ -25,15 +25,15 @@ impl ScenarioCluster {
         name: &str,
     ) -> Result<()> {
         let is_group = objects.groups.iter().any(|group| group.name == name);
-        let mut resources = objects
+        let mut members = objects
             .resources
             .iter()
-            .filter(|view| {
-                let is_meant = if is_group { view.owner_group == name } else { view.name == name };
-                is_meant && view.state == wolfden_view::states::ResourceState::Online
-            })
+            .filter(|view| if is_group { view.owner_group == name } else { view.name == name });
+        let mut resources = members
+            .clone()
+            .filter(|view| view.state == wolfden_view::states::ResourceState::Online)
             .peekable();
-        let Some(first) = resources.peek().copied() else { return Ok(()) };
+        let Some(first) = members.next() else { return Ok(()) };
 
         let owner = &first.owner_node;
         let lanes = self.client.lab()?.resource_lanes(&first.owner_group).await?;
@@ -41,11 +41,13 @@ impl ScenarioCluster {
             let is_online = span.state.is_up() && span.state != RoleStatus::Stopping;
             is_online && span.node.iter().chain(&span.also_on).any(|node| node == owner)
         };
-        let is_running = resources.all(|view| {
-            lanes
-                .iter()
-                .any(|lane| lane.name == view.name && lane.spans.last().is_some_and(is_there))
-        });
+        // Groups and resources are read separately, so the group may have stopped in between.
+        let is_running = resources.peek().is_some()
+            && resources.all(|view| {
+                lanes
+                    .iter()
+                    .any(|lane| lane.name == view.name && lane.spans.last().is_some_and(is_there))
+            });
         if !is_running || self.client.find_node(owner).await?.is_none() {
             bail!(Mismatch::NotRunning { name: name.to_owned(), owner: owner.clone() });
         }
