@@ -475,13 +475,13 @@ fn events_include_the_monitor_failures_of_every_node() {
             cluster resource create App-$node --group On-$node --type 'Generic Application' \
                 --param 'CommandLine=sleep 600'
             cluster group online On-$node --node $node --wait
+            cluster resource show App-$node --json | grep -oP '"MonitorProcessId": \K[0-9]+' >monitor-$node
         done
         cluster events --follow >followed &
         eventually grep On-n2 followed
 
         for node in n1 n2; do
-            cluster resource show App-$node --json >resource
-            kill -KILL "$(grep -oP '"MonitorProcessId": \K[0-9]+' resource)"
+            kill -KILL "$(cat monitor-$node)"
             eventually shows "on $node .*event 1146" cluster events --level Critical
             eventually grep "on $node .*event 1146" followed
         done

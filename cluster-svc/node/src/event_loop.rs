@@ -733,6 +733,8 @@ impl Node {
         if self.parts.monitors.changes() != self.monitor_changes {
             self.monitor_changes = self.parts.monitors.changes();
             self.update_own_status();
+            // A peer must know of a new monitor before it learns that a resource is online in it.
+            self.parts.peers.broadcast_gossip(self.own_gossip());
         }
 
         if self.visible.as_ref() == Some(&visible) {
