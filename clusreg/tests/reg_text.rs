@@ -1,6 +1,6 @@
 //! The `.reg` format: goldens of what is written, a table of what is read, and round trips.
 
-use clusreg::reg_text::{decode, encode, export, import};
+use clusreg::reg_text::{encode, export, import};
 use clusreg::{FileTime, Hive};
 use expect_test::{Expect, expect};
 use proptest::prelude::*;
@@ -115,7 +115,11 @@ fn check_import(lines: &str, expected: Batch) {
     let text = format!("Windows Registry Editor Version 5.00\r\n\r\n{lines}");
     assert_eq!(import(&text), Ok(expected.clone()), "{lines}");
     assert_eq!(import(&text.replace("\r\n", "\n")), Ok(expected.clone()), "{lines}");
-    assert_eq!(decode(&encode(&text)).and_then(|text| import(&text)), Ok(expected), "{lines}");
+    assert_eq!(
+        import(&wolfden_text::decode(&encode(&text)).expect("it is text")),
+        Ok(expected),
+        "{lines}"
+    );
 }
 
 #[test]
@@ -236,15 +240,6 @@ fn errors_name_the_line_and_the_remedy() {
     }
 }
 
-#[test]
-fn invalid_encoding_is_refused_with_its_line() {
-    let line = |bytes: &[u8]| decode(bytes).map_err(|error| error.line);
-    assert_eq!(line(b"a\nb\n\xFFc"), Err(3));
-    assert_eq!(line(b"\xFF\xFEa\0\n\0\x00\xD8"), Err(2));
-    assert_eq!(line(b"\xFF\xFEa\0b"), Ok("ab".to_owned()));
-    assert_eq!(line("\u{FEFF}é".as_bytes()), Ok("é".to_owned()));
-}
-
 proptest! {
     #[test]
     fn export_and_import_round_trip(hive in strategies::hive()) {
@@ -258,17 +253,15 @@ proptest! {
     fn import_never_panics_on_arbitrary_text(text: String, lines in prop::collection::vec(syntax_fragment(), 0..20)) {
         let _ = import(&text);
         let _ = import(&format!("Windows Registry Editor Version 5.00\n{}", lines.concat()));
-        let _ = decode(text.as_bytes());
     }
 
     #[test]
-    fn import_never_panics_on_a_corrupt_export(hive in strategies::hive(), at in any::<prop::sample::Index>(), insert in any::<char>(), bytes: Vec<u8>) {
+    fn import_never_panics_on_a_corrupt_export(hive in strategies::hive(), at in any::<prop::sample::Index>(), insert in any::<char>()) {
         let mut chars: Vec<char> = export(&hive, "").chars().collect();
         let index = at.index(chars.len());
         chars[index] = insert;
         let _ = import(&chars.iter().collect::<String>());
         let _ = import(&chars[..index].iter().collect::<String>());
-        let _ = decode(&bytes);
     }
 }
 

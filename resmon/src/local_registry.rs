@@ -133,16 +133,16 @@ impl LocalRegistry {
 
     fn load(&self) -> io::Result<Hive> {
         let mut hive = Hive::new();
-        let bytes = match std::fs::read(&self.file) {
-            Ok(bytes) => bytes,
-            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(hive),
-            Err(error) => return Err(error),
-        };
-
         let invalid_data = |reason: String| {
             invalid_data(format!("{}: {reason}; fix the file", self.file.display()))
         };
-        let text = reg_text::decode(&bytes).map_err(|error| invalid_data(error.to_string()))?;
+        let text = match wolfden_text::read(&self.file, clusreg::limits::MAX_REG_TEXT_BYTES) {
+            Ok(text) => text,
+            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(hive),
+            Err(error) if error.raw_os_error().is_some() => return Err(error),
+            Err(error) => return Err(invalid_data(error.to_string())),
+        };
+
         let batch = reg_text::import(&to_cluster_keys(&text))
             .map_err(|error| invalid_data(error.to_string()))?;
         hive.apply(&batch, FileTime(0)).map_err(|error| invalid_data(error.to_string()))?;

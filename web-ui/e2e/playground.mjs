@@ -372,6 +372,10 @@ await steps.step('the log of a real cluster is drawn where it is dropped', async
     (await byTestId('token-Files').getAttribute('data-node')) === 'farm1',
     'Files is not shown on its last owner, farm1',
   );
+  check(
+    /Guessed\s+the quorum/.test(await byTestId('dropped').textContent()),
+    'the assumptions of the import are not listed',
+  );
   await screenshot('real-log');
   await byTestId('incident')
     .filter({ hasText: /^\s*farm2/ })

@@ -1,6 +1,8 @@
 /** The PowerShell form of the dashboard's commands. */
+import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { quote } from 'shlex';
 import { expect, test } from 'vitest';
 import { moveGroup, pauseNode } from '../src/api/actions';
 import { CMDLETS, toPowerShell } from '../src/api/cmdlets';
@@ -49,3 +51,32 @@ test.each([
   ['cluster resource set App RestartDelay=', "cluster resource set App 'RestartDelay='"],
   ['kill n1', 'kill n1'],
 ])('%s becomes %s', (command, expected) => expect(toPowerShell(command)).toBe(expected));
+
+const hasPowerShell = process.env.CI !== undefined || !spawnSync('pwsh', ['--version']).error;
+
+test.runIf(hasPowerShell)(
+  'PowerShell creates and selects exactly the named role',
+  { timeout: 120_000 },
+  () => {
+    const letters = [...'ab *?`$\'"‘’“”#&;|(){}@,é-1'];
+    let seed = 1;
+    const pick = () => letters[(seed = (seed * 48_271) % 2_147_483_647) % letters.length];
+    const generated = Array.from({ length: 150 }, () => `a${pick()}${pick()}${pick()}b`);
+    const names = [...new Set(generated)];
+
+    // Like the module, these take a name as a pattern only if it has `*` or `?`.
+    const script = [
+      '$all = [Collections.Generic.List[string]]::new()',
+      'function Add-ClusterGroup($Name) { $all.Add($Name) }',
+      'function Remove-ClusterGroup($Name) {',
+      "  $all.Where({ $Name -match '[*?]' ? $_ -like $Name : $_ -ceq $Name }) -join '<and>'",
+      '}',
+      ...['create', 'delete'].flatMap((verb) =>
+        names.map((name) => toPowerShell(`cluster group ${verb} ${quote(name)}`)),
+      ),
+    ].join('\n');
+    const encoded = Buffer.from(script, 'utf16le').toString('base64');
+    const { stdout } = spawnSync('pwsh', ['-NoProfile', '-EncodedCommand', encoded]);
+    expect(stdout.toString().trimEnd().split('\n')).toEqual(names);
+  },
+);

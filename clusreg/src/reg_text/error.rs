@@ -17,10 +17,9 @@ pub struct RegTextError {
 /// The faults of a `.reg` text. Each message says how to correct it.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum RegTextErrorKind {
-    #[error(
-        "this is not {encoding} text; save the file as UTF-8, or as the registry editor exports it"
-    )]
-    BadEncoding { encoding: &'static str },
+    /// The advice of [`wolfden_api::lookalikes`].
+    #[error("{0}")]
+    Lookalike(String),
     #[error("the text has {bytes} bytes; split it; the limit is {}", limits::MAX_REG_TEXT_BYTES)]
     TextTooLarge { bytes: usize },
     #[error("more than {} keys and values; split the file", limits::MAX_BATCH_COMMANDS)]

@@ -18,7 +18,17 @@ pub fn import(text: &str) -> Result<Batch, RegTextError> {
         });
     }
 
-    let mut reader = Reader { rest: text.strip_prefix('\u{FEFF}').unwrap_or(text), line: 1 };
+    parse(text).map_err(|error| {
+        let line = text.lines().nth(error.line - 1).unwrap_or_default();
+        // A key's name and a comment may have any character.
+        let code = if line.starts_with(['[', ';']) { "" } else { line };
+        let advice = wolfden_api::lookalikes::advice_for_syntax(code);
+        RegTextError { kind: advice.map_or(error.kind, RegTextErrorKind::Lookalike), ..error }
+    })
+}
+
+fn parse(text: &str) -> Result<Batch, RegTextError> {
+    let mut reader = Reader { rest: text, line: 1 };
     reader.read_header()?;
 
     let mut batch = Batch::at("");

@@ -3,10 +3,12 @@
 //! Commands return [`anyhow::Error`]. Its exit code is 1 unless it is a [`CliError`] or a
 //! [`rest::Error`].
 
-use std::io;
+use std::fs::File;
+use std::io::{self, Read};
 use std::path::Path;
 
 use wolfden_api::codes::win32;
+use wolfden_api::lookalikes;
 use wolfden_client::rest;
 use wolfden_project::cluster_file::FileError;
 pub(super) use wolfden_verifier::error_text;
@@ -86,8 +88,10 @@ pub(super) fn refuse_overwriting_with_report(
     outputs: &[&Option<std::path::PathBuf>],
 ) -> anyhow::Result<()> {
     for output in outputs.iter().copied().flatten().filter(|output| output.is_file()) {
-        let content = std::fs::read(output).unwrap_or_default();
-        if content.first().is_some_and(|first| *first != b'<') {
+        let mut first = [0];
+        let has_content =
+            File::open(output).and_then(|mut file| file.read_exact(&mut first)).is_ok();
+        if has_content && first != *b"<" {
             return Err(usage_error(format!(
                 "{} exists and is not a report. Choose another file for the output.",
                 output.display()
@@ -100,6 +104,18 @@ pub(super) fn refuse_overwriting_with_report(
 /// Reports a library's error as an invalid argument.
 pub(super) fn into_usage_error(error: impl Into<anyhow::Error>) -> anyhow::Error {
     usage_error(error_text(&error.into()))
+}
+
+/// Advice on an argument that `message` quotes, and that a word processor has changed. Within a name,
+/// a dash or an apostrophe may be meant.
+pub(super) fn lookalike_in_arguments(message: &str) -> Option<String> {
+    let arguments = std::env::args_os().skip(1).flat_map(std::ffi::OsString::into_string);
+    let advice = arguments.filter(|word| message.contains(word.as_str())).find_map(|word| {
+        let ends = [word.chars().next(), word.chars().next_back()].into_iter().flatten();
+        let suspects = ends.chain(word.chars().filter(|letter| letter.is_whitespace()));
+        lookalikes::advice(&suspects.collect::<String>())
+    });
+    advice.filter(|advice| !message.contains(advice))
 }
 
 /// Any failure to write the output is taken to mean that its reader has gone.

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Result;
 use wolfden_api::names::same;
+use wolfden_api::shell;
 use wolfden_lab::{LabRecord, SourceFile};
 use wolfden_project::cluster_file::{ClusterFile, PROJECT_FILE};
 
@@ -57,7 +58,7 @@ pub(crate) fn project_lab() -> Result<Option<LabRecord>> {
     if running.is_empty() && !labs.is_empty() {
         let folders = labs.iter().map(|lab| {
             let folder = lab.folder.to_string_lossy();
-            format!("`cluster up --dir {}`", shlex::try_quote(&folder).unwrap_or_default())
+            format!("`cluster up --dir {}`", shell::quote(&folder))
         });
         return Err(usage_error(format!(
             "the lab of this folder is not running. Start it with {}, or choose another cluster with \

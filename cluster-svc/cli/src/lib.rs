@@ -38,6 +38,7 @@ use std::sync::OnceLock;
 
 use anyhow::{Context, Result};
 use clap::{CommandFactory, Parser};
+use wolfden_api::lookalikes;
 use wolfden_api::rpc::Kind;
 use wolfden_client::{discovery, resolver, rest};
 use wolfden_view::RefusalBody;
@@ -72,7 +73,10 @@ pub fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
             // An unknown verb looks like the object's name in cluster.exe syntax.
             match help_sections::hint(&arguments) {
                 Some(hint) => eprintln!("cluster: unknown command; {hint}"),
-                None => eprintln!("cluster: {error}"),
+                None => {
+                    let advice = error::lookalike_in_arguments(&error.to_string());
+                    eprintln!("cluster: {}", lookalikes::append(error, advice));
+                }
             }
             return ExitCode::from(EXIT_USAGE);
         }
@@ -90,6 +94,12 @@ pub fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
             return ExitCode::SUCCESS;
         }
         Err(error) => {
+            if let Some(advice) = error::lookalike_in_arguments(&error.to_string()) {
+                let text = error.to_string();
+                let problem = text.lines().next().unwrap_or_default();
+                eprintln!("{}", output::escape::escape_text(&format!("{problem}; {advice}")));
+                return ExitCode::from(EXIT_USAGE);
+            }
             let Some(hint) = help_sections::hint(&argv[1..]) else {
                 help_examples::add_examples_to_help(error, &argv).exit()
             };
@@ -488,7 +498,10 @@ fn finish(result: Result<()>, is_json: bool) -> ExitCode {
     };
     let text = match view {
         Some(error) if is_json => serde_json::to_string(&RefusalBody { error }).unwrap_or_default(),
-        _ => format!("cluster: {}", error_text(&error)),
+        _ => {
+            let text = format!("cluster: {}", error_text(&error));
+            lookalikes::append(&text, error::lookalike_in_arguments(&text))
+        }
     };
     eprintln!("{}", output::escape::escape_text(&text));
     ExitCode::from(exit_code(&error))

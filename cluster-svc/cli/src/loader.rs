@@ -12,7 +12,7 @@ use wolfden_engine::state::ClusterState;
 use wolfden_engine::state::properties::Profile;
 use wolfden_project::cluster_file::ClusterFile;
 use wolfden_sim::arbitration::Algorithm;
-use wolfden_sim::scenario::{Loaders, quote_name};
+use wolfden_sim::scenario::{Loaders, MAX_SCENARIO_BYTES, quote_name};
 
 use crate::arbitration::library;
 use crate::args::{Common, Examined, ModelArg};
@@ -83,17 +83,17 @@ pub(crate) fn loaders(scenario: &Path) -> Loaders {
 
 /// Reads a configuration document, a Windows export or a scenario.
 fn read_file(path: &Path, profile: Profile) -> Result<Origin> {
-    let is_document =
-        path.extension().is_some_and(|extension| extension == "toml" || extension == "json");
-    let bytes = std::fs::read(path).with_path(path)?;
-    if !is_document
-        && !wolfden_import::is_foreign(wolfden_import::Source { name: "", bytes: &bytes })
-    {
-        let text = crate::scenario::read_scenario(path).with_path(path)?;
+    let is_cluster_file = |head: &[u8]| ClusterFile::is_recognised(path, head);
+    let limit = |head: &[u8]| {
+        if is_cluster_file(head) { ClusterFile::size_limit(path, head) } else { MAX_SCENARIO_BYTES }
+    };
+    let bytes = wolfden_text::read_bytes(path, limit).with_path(path)?;
+    if !is_cluster_file(&bytes) {
+        let text = wolfden_text::decode(&bytes).with_path(path)?;
         return Ok(Origin::Scenario { text, profile });
     }
 
-    let file = ClusterFile::read(path, profile.windows)?;
+    let file = ClusterFile::from_bytes(path, &bytes, profile.windows)?;
     let cluster = file.build()?;
     let problems = wolfden_lab::check_nodes_and_subnets(&file.document);
     if !problems.is_empty() && !file.is_foreign {
@@ -165,6 +165,18 @@ fn scenario_lines(arguments: &[String]) -> Vec<String> {
     if arguments.first().is_none_or(|first| first.contains(' ') || first == "heal") {
         return arguments.to_vec();
     }
-    let quote = |word: &String| if word.contains(' ') { quote_name(word) } else { word.clone() };
+    if arguments[0] == "cluster" {
+        return vec![wolfden_api::shell::join(arguments)];
+    }
+    // Keywords must stay bare, and a word may have its quotation marks already.
+    let quote = |word: &String| {
+        let is_quoted = word.len() > 1 && word.starts_with('"') && word.ends_with('"');
+        let is_special = word.starts_with('#') || (word.contains('"') && !is_quoted);
+        if is_special || word.contains(char::is_whitespace) {
+            quote_name(word)
+        } else {
+            word.clone()
+        }
+    };
     vec![arguments.iter().map(quote).collect::<Vec<_>>().join(" ")]
 }

@@ -9,8 +9,8 @@
 
 mod real_processes;
 
-use std::fs::{self, File};
-use std::io::{Read, Write};
+use std::fs;
+use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
@@ -321,8 +321,7 @@ fn worst_exit_code(verdicts: &[Verdict]) -> u8 {
     verdicts.iter().max().map_or(0, |verdict| verdict.exit_code())
 }
 
-/// Reads a scenario file: UTF-8 text of at most `MAX_SCENARIO_BYTES`.
-pub(crate) fn read_scenario(file: &Path) -> Result<String, Failure> {
+fn read_scenario(file: &Path) -> Result<String, Failure> {
     let failure = |text: String| Failure::at(1, text);
     if file.is_dir() {
         let example = file.join("*.scenario");
@@ -332,22 +331,9 @@ pub(crate) fn read_scenario(file: &Path) -> Result<String, Failure> {
         )));
     }
 
-    let limit = u64::try_from(MAX_SCENARIO_BYTES).unwrap_or(u64::MAX).saturating_add(1);
-    let mut bytes = Vec::new();
-    File::open(file)
-        .and_then(|opened| opened.take(limit).read_to_end(&mut bytes))
+    let bytes = wolfden_text::read_bytes(file, |_| MAX_SCENARIO_BYTES)
         .map_err(|error| failure(format!("cannot be read: {error}")))?;
-    if bytes.len() > MAX_SCENARIO_BYTES {
-        return Err(failure(format!(
-            "a scenario file can have at most {MAX_SCENARIO_BYTES} bytes; this one has more"
-        )));
-    }
-
-    String::from_utf8(bytes).map_err(|error| {
-        let valid_prefix = &error.as_bytes()[..error.utf8_error().valid_up_to()];
-        let line = 1 + valid_prefix.iter().filter(|byte| **byte == b'\n').count();
-        Failure::at(line, "this is not UTF-8 text; save the file as UTF-8".to_owned())
-    })
+    wolfden_text::decode(&bytes).map_err(|damage| Failure::at(damage.line, damage.kind.to_string()))
 }
 
 /// Replaces a user's file atomically, keeping its permissions.

@@ -23,6 +23,7 @@ use wolfden_analysis::study::{
     Row, Seeds, Setting, Study, StudyError, Summary, availability, heartbeats,
 };
 use wolfden_api::Millis;
+use wolfden_api::shell;
 use wolfden_engine::state::properties::Timing;
 
 use self::row_files::ResultFiles;
@@ -265,7 +266,7 @@ fn replay_command(replay_args: &[String], examined: &Examined, row: &Row) -> Res
         words.push("--no-dynamic".to_owned());
     }
 
-    let words = shlex::try_join(words.iter().map(String::as_str))?;
+    let words = shell::join(words);
     Ok(format!("cluster study {words} --seed {} --runs 1 --log", row.seed))
 }
 

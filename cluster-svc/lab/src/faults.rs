@@ -114,7 +114,8 @@ pub(crate) async fn inject(lab: &Arc<LabState>, fault: &Fault) -> Result<(), Ref
         | Fault::KillNodeMonitor { .. }
         | Fault::SetBehaviour { .. }
         | Fault::EntryPoint { .. } => Err(invalid(format!(
-            "a lab cannot inject '{fault}'; simulate it with `cluster what-if {fault}`"
+            "a lab cannot inject '{fault}'; simulate it with `cluster what-if {}`",
+            wolfden_api::shell::quote(fault)
         ))),
     }
 }

@@ -107,7 +107,7 @@ pub enum CmrpError {
     #[error("{file}: cannot be read ({reason})", file = file.display())]
     UsersFileUnreadable { file: PathBuf, reason: io::Error },
     /// The users file is accessible to others than its owner.
-    #[error("{file}: others can read the passwords in it: chmod 600 {file}", file = file.display())]
+    #[error("{file}: others can read the passwords in it: chmod 600 {}", wolfden_api::shell::quote(file.display()), file = file.display())]
     UsersFileNotPrivate { file: PathBuf },
     /// A line of the users file, counted from 1, is malformed.
     #[error("{file}: line {line} is not NAME:PASSWORD", file = file.display())]
@@ -466,7 +466,7 @@ fn read_pdu(mut stream: impl Read) -> Result<Option<Vec<u8>>, ConnectionError> {
 /// Reads the users file, which only its owner may be able to read.
 fn read_users_file(file: &Path) -> Result<Vec<Account>, CmrpError> {
     let unreadable = |reason| CmrpError::UsersFileUnreadable { file: file.to_owned(), reason };
-    let text = std::fs::read_to_string(file).map_err(unreadable)?;
+    let text = wolfden_text::read(file, wolfden_text::MAX_SMALL_FILE_BYTES).map_err(unreadable)?;
     if file.metadata().map_err(unreadable)?.permissions().mode() & 0o077 != 0 {
         return Err(CmrpError::UsersFileNotPrivate { file: file.to_owned() });
     }

@@ -75,7 +75,8 @@ impl WitnessServer {
         if !key_file.try_exists()? {
             private_files::replace(&key_file, AccountKey::generate_text() + "\n")?;
         }
-        let key_text = fs::read_to_string(&key_file)?.trim().to_owned();
+        let key_text =
+            wolfden_text::read(&key_file, wolfden_text::MAX_SMALL_FILE_BYTES)?.trim().to_owned();
         let malformed = || {
             io::Error::other(format!(
                 "its file `{KEY_FILE}` is not Base64; delete that to get a new key"

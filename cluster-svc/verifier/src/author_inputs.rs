@@ -12,6 +12,7 @@ use anyhow::{Context, Result, bail};
 use resapi_sys_mock::property_list::{Description, Format};
 use wolfden_api::names::{fold, node_variables, same};
 use wolfden_api::registry::{Value, ValueType};
+use wolfden_api::shell;
 use wolfden_config::{Reference, Setting};
 use wolfden_instrumentation::protocol::TEST_DIR_VARIABLE;
 use wolfden_node::wine::standalone_session::StandaloneSession;
@@ -419,7 +420,8 @@ pub(super) fn hint_at_untyped_number(properties: &[Property]) -> Option<String> 
         (text.parse::<u32>().is_ok() || text == PORT_PLACEHOLDER).then(|| {
             format!(
                 "{name} was given as text. If the type reads a number, write --property \
-                 '{name}:DWORD={text}'.\n"
+                 {}.\n",
+                shell::quote(format_args!("{name}:DWORD={text}"))
             )
         })
     })

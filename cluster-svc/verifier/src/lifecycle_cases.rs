@@ -11,6 +11,7 @@ use wolfden_api::codes::control::{
 };
 use wolfden_api::codes::events::{RES_FILESERVER_LEADER_FAILED, RES_NETNAME_NO_IP_ADDRESS};
 use wolfden_api::codes::win32::ERROR_DEPENDENCY_NOT_FOUND;
+use wolfden_api::shell;
 use wolfden_instrumentation::protocol::{Finding, Stack};
 use wolfden_instrumentation::rules::Rule;
 
@@ -207,8 +208,8 @@ fn question_after_failure(
     } else if lacks_provider {
         Some(format!(
             "Online needs a resource that this test cannot provide. Verify the type in a lab, with \
-             its real dependencies: cluster dll verifier '{}' on",
-            fixture.library.name
+             its real dependencies: cluster dll verifier {} on",
+            shell::quote(&fixture.library.name)
         ))
     } else if fixture.hosting.wine.is_some() && creates_shares(&fixture.library.dll_name) {
         let text = "Online fails, probably because the DLL creates a file share and Wine has no \

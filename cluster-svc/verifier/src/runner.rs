@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result};
 use resapi_sys_mock::property_list::Description;
 use wolfden_api::EntryPointKind;
+use wolfden_api::shell;
 use wolfden_config::AcceptedFinding;
 use wolfden_instrumentation::protocol::{Activity, Finding, SiteId, Stack};
 use wolfden_instrumentation::rules::{Rule, Severity};
@@ -572,13 +573,11 @@ impl<'a> Runner<'a> {
             arguments.push(("--site", site.to_string()));
         }
 
-        let quote = |word: &str| {
-            let is_plain = word.chars().all(|c| c.is_ascii_alphanumeric() || "/._-=:".contains(c));
-            if is_plain { word.to_owned() } else { format!("'{}'", word.replace('\'', r"'\''")) }
-        };
         let mut words = vec!["cluster dll test".to_owned()];
-        words.extend(options.file.as_ref().map(|file| quote(&file.to_string_lossy())));
-        words.extend(arguments.iter().map(|(name, value)| format!("{name} {}", quote(value))));
+        words.extend(options.file.as_ref().map(|file| shell::quote(file.display())));
+        words.extend(
+            arguments.iter().map(|(name, value)| format!("{name} {}", shell::quote(value))),
+        );
         if options.probe {
             words.push("--probe".to_owned());
         }

@@ -45,8 +45,7 @@ impl Subject {
     /// An option is invalid, or a file is missing or invalid.
     pub(super) fn new(options: &LibraryTest) -> Result<Subject> {
         let file = options.file.as_deref().unwrap_or(Path::new(PROJECT_FILE));
-        let is_cluster_file =
-            file.extension().is_some_and(|extension| extension == "toml" || extension == "json");
+        let is_cluster_file = ClusterFile::has_own_extension(file);
         let type_name = options.resource_type.as_deref();
         let needs_project_file =
             options.file.is_none() || (!is_cluster_file && type_name.is_none());

@@ -10,4 +10,5 @@ pub(crate) mod managed_address;
 mod probe_port;
 pub(crate) mod published_name;
 pub(crate) mod samba;
+pub(crate) mod samba_config;
 pub(crate) mod subnet;

@@ -6,4 +6,5 @@ pub mod guarded_application;
 pub(crate) mod last_output;
 pub mod process_guard;
 pub(crate) mod resource_program;
+mod script_defects;
 pub(crate) mod service_unit;

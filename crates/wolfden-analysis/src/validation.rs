@@ -11,6 +11,7 @@ mod advice;
 use serde::{Deserialize, Serialize};
 use wolfden_api::Millis;
 use wolfden_api::link::LinkQuality;
+use wolfden_api::shell;
 use wolfden_engine::quorum::{Advice, Layout, VotesError, advise};
 use wolfden_engine::state::{
     ClusterState, HeartbeatSettings, HeartbeatSpan, VolumeState, preferred_site_warning,
@@ -455,7 +456,8 @@ fn node_status(status: &Status) -> Vec<Finding> {
     let findings = status.nodes.iter().filter_map(|(name, state)| match state {
         NodeState::Up => None,
         NodeState::Paused => Some(warning(format!(
-            "{name} is paused and accepts no groups. To resume it, run: cluster node resume {name}"
+            "{name} is paused and accepts no groups. To resume it, run: cluster node resume {}",
+            shell::quote(name)
         ))),
         _ => Some(finding(
             Outcome::Failed,

@@ -7,6 +7,8 @@
 //! | module | what it holds |
 //! |---|---|
 //! | [`names`] | name comparison |
+//! | [`shell`] | quoting for the commands that Wolfden prints |
+//! | [`lookalikes`] | the characters that word processors and web pages put in place of ASCII |
 //! | [`secrets`] | which values may be given to other people |
 //! | [`codes`] | control codes and Win32 errors with their names, and control code routing |
 //! | [`checkpoint`] | where registry checkpoints are stored |
@@ -35,8 +37,10 @@ mod entry_point_kind;
 pub mod failure_event;
 pub mod fields;
 pub mod flags;
+pub mod lookalikes;
 pub mod names;
 pub mod secrets;
+pub mod shell;
 pub mod simulation;
 
 #[cfg(feature = "messages")]

@@ -27,6 +27,8 @@ const CLUSTER_HOST: u32 = 100;
 const LAB_DISK_INTERVAL_MS: u64 = 150;
 /// With lab timing, how long a node waits before it tries to lock a provided file share witness.
 const LAB_SHARE_DELAY_MS: u64 = 350;
+/// The `SharePath` of a file share witness that has none.
+const WITNESS_SHARE: &str = "witness-share";
 /// The longest `DiskPath` that is derived from a name, in bytes. File names are derived from it.
 const MAX_DISK_PATH_BYTES: usize = 64;
 
@@ -35,6 +37,18 @@ impl Document {
     /// existing disk or witness is named as the cluster has it.
     pub fn complete_for(&mut self, cluster: &ClusterState) {
         complete_objects(self, Some(cluster));
+    }
+
+    /// A cluster keeps its witness in its own group. Returns the name of the group that had it instead.
+    pub fn move_witness_to_core_group(&mut self) -> Option<String> {
+        let name = self.quorum.as_ref()?.witness.clone()?;
+        let core = self.groups.iter().position(is_cluster_group)?;
+        let (former, witness) = self.groups.iter_mut().find_map(|group| {
+            let index = group.resources.iter().position(|item| same(&item.name, &name))?;
+            (!is_cluster_group(group)).then(|| (group.name.clone(), group.resources.remove(index)))
+        })?;
+        self.groups[core].resources.push(witness);
+        Some(former)
     }
 }
 
@@ -53,6 +67,7 @@ pub(crate) fn complete(document: &mut Document) {
     number_nodes(document);
     let is_core_complete = document.is_export();
     add_core_groups(document);
+    document.move_witness_to_core_group();
     if !is_core_complete {
         add_cluster_name(document);
     }
@@ -63,6 +78,7 @@ pub(crate) fn complete(document: &mut Document) {
 fn complete_objects(document: &mut Document, cluster: Option<&ClusterState>) {
     add_witness(document, cluster);
     add_disk_paths(document, cluster);
+    complete_core_resources(document, cluster);
 
     for group in &mut document.groups {
         let is_new = cluster.is_none_or(|state| matching_group(state, group).is_none());
@@ -191,7 +207,7 @@ fn add_new_witness(
         let interval = ("ArbitrationIntervalMs", Setting::Number(LAB_DISK_INTERVAL_MS));
         ("Disk Witness", built_in_types::PHYSICAL_DISK, None, interval)
     } else {
-        let path = ("SharePath", Setting::Text("witness-share".to_owned()));
+        let path = ("SharePath", Setting::Text(WITNESS_SHARE.to_owned()));
         let delay = ("ArbitrationDelayMs", Setting::Number(LAB_SHARE_DELAY_MS));
         ("File Share Witness", built_in_types::FILE_SHARE_WITNESS, Some(path), delay)
     };
@@ -230,6 +246,44 @@ fn add_disk_paths(document: &mut Document, cluster: Option<&ClusterState>) {
         };
         if let Some(path) = path {
             disk.set_parameter("DiskPath", Setting::Text(path));
+        }
+    }
+}
+
+/// Gives a listed file share witness a share, and the core group's first network name the cluster's
+/// name, unless they have one. An existing resource keeps what it has.
+fn complete_core_resources(document: &mut Document, cluster: Option<&ClusterState>) {
+    let cluster_name = cluster.map(|state| &state.config.name).or(document.cluster.name.as_ref());
+    let cluster_name = computer_name(cluster_name.map_or(DEFAULT_CLUSTER_NAME, String::as_str));
+    let complete = |resource: &mut Resource, properties: &[&str], default: &str| {
+        if properties.iter().any(|name| setting(&resource.parameters, name).is_some()) {
+            return;
+        }
+        let existing =
+            cluster.and_then(|state| Some((state, state.find_resource(&resource.name)?.id)));
+        for name in properties {
+            let value = match existing {
+                Some((state, id)) => state.hive.sz(&Object::Resource(id).parameters_key(), name),
+                None => Some(default.to_owned()),
+            };
+            resource.parameters.extend(value.map(|text| ((*name).to_owned(), Setting::Text(text))));
+        }
+    };
+
+    for group in &mut document.groups {
+        let is_core = is_cluster_group(group);
+        let mut names = group.resources.iter_mut().filter(|item| {
+            item.class().is_name() && built_in_types::find(&item.type_name).is_some()
+        });
+        if is_core && let Some(name) = names.next() {
+            complete(name, &["Name", "DnsName"], &cluster_name);
+        }
+        for witness in group
+            .resources
+            .iter_mut()
+            .filter(|item| same(&item.type_name, built_in_types::FILE_SHARE_WITNESS))
+        {
+            complete(witness, &["SharePath"], WITNESS_SHARE);
         }
     }
 }

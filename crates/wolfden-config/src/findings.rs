@@ -6,7 +6,8 @@ use std::fmt;
 
 use serde::Serialize;
 
-/// Maximum number of findings that are kept; further ones are only counted.
+/// Maximum number of findings that are kept; further ones are only counted. Those about what is
+/// left out have as much room again, so that guesses never crowd them out.
 const MAX_FINDINGS: usize = 1_000;
 /// Maximum number of names listed in one finding.
 const MAX_LISTED_NAMES: usize = 12;
@@ -105,7 +106,9 @@ impl Findings {
     }
 
     fn push(&mut self, finding: Finding) {
-        if self.rows.len() < MAX_FINDINGS {
+        let limit =
+            if finding.treatment == Treatment::LeftOut { 2 * MAX_FINDINGS } else { MAX_FINDINGS };
+        if self.rows.len() < limit {
             self.rows.push(finding);
         } else {
             self.more += 1;

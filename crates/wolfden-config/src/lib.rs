@@ -65,9 +65,9 @@ pub use new_cluster::{CreationStep, DEFAULT_CLUSTER_NAME, NewCluster, build_clus
 pub use plan::{DiffAction, Difference, Part, Plan, Subject, difference, plan};
 pub use references::Reference;
 pub use secrets::{OMITTED, SettingsAt, secrecy_of_value};
-pub use serialization::{Format, ParseError};
+pub use serialization::{Format, MAX_DOCUMENT_BYTES, ParseError};
 pub use setting::{Setting, SettingError, Settings};
-pub use validation::{Problem, parse_expression};
+pub use validation::{Problem, ProviderNames, parse_expression};
 pub use wolfden_view::ProblemSubject;
 
 /// A placeholder for the library of a resource type: the cluster's own library is used if it has

@@ -176,11 +176,11 @@ impl Document {
         let mut problems = Vec::new();
         for Text { subject, name, value, place } in self.texts() {
             let Place::Resource(group, resource) = place else { continue };
-            let providers = group.providers_of(resource);
             for reference in bracketed(value).filter_map(Reference::parse) {
                 let (Reference::Disk(used) | Reference::Address(used)) = reference else {
                     continue;
                 };
+                let providers = group.providers_of(resource);
                 let is_provider = providers.iter().any(|provider| same(&provider.name, used));
                 if is_provider || same(used, &resource.name) {
                     continue;

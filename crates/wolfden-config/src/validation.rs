@@ -3,14 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
-use clusreg::VecMap;
-use wolfden_api::names::{find, fold, same};
+use wolfden_api::names::{fold, same};
 use wolfden_api::rpc::Kind;
 use wolfden_api::{Guid, Refusal};
 use wolfden_engine::quorum::Model;
 use wolfden_engine::state::model::dependency::{self, Expression};
 use wolfden_engine::state::properties::common::node::FAULT_DOMAIN_ID;
-use wolfden_engine::state::{RULE_TYPES, Subnet, check_name, properties};
+use wolfden_engine::state::{RULE_TYPES, Subnet, check_name, limits, properties};
 
 use crate::document::{Document, Group, Lab, Resource, setting};
 use crate::references;
@@ -70,6 +69,10 @@ impl Document {
     /// applied as far as the cluster allows.
     #[must_use]
     pub fn problems(&self) -> Vec<Problem> {
+        if let Some(problem) = self.excess() {
+            return vec![problem];
+        }
+
         let mut validator = Validator::default();
         validator.check_properties(Kind::Cluster, "", &self.cluster.properties);
         validator.check_names(
@@ -175,6 +178,21 @@ impl Document {
             validator.check_dependencies(group);
         }
         validator.problems
+    }
+
+    /// The first object beyond the number that a cluster can have.
+    fn excess(&self) -> Option<Problem> {
+        let resource = self.resources().nth(limits::RESOURCES).map(|(_, item)| &item.name);
+        let group = self.groups.get(limits::GROUPS).map(|item| &item.name);
+        let node = self.nodes.get(limits::NODES).map(|item| &item.name);
+        let counts = [
+            (Kind::Node, node, limits::NODES, "nodes"),
+            (Kind::Group, group, limits::GROUPS, "groups"),
+            (Kind::Resource, resource, limits::RESOURCES, "resources"),
+        ];
+        counts.into_iter().find_map(|(kind, name, limit, plural)| {
+            Some(Problem::of(kind, name?, format!("a cluster can have at most {limit} {plural}")))
+        })
     }
 }
 
@@ -319,24 +337,24 @@ impl Validator {
         }
     }
 
-    /// Checks that the dependency expressions of a group's resources parse and have no cycle.
+    /// Checks that the dependency expressions of a group's resources parse, and reports the first one
+    /// that closes a cycle or makes the tree too deep.
     fn check_dependencies(&mut self, group: &Group) {
-        let mut graph: VecMap<Guid, Expression> = VecMap::new();
+        let names = ProviderNames::of(group);
+        let mut expressions: Vec<(Guid, Expression)> = Vec::new();
         for (index, resource) in (0_u128..).zip(&group.resources) {
-            let Some(text) = &resource.depends_on else { continue };
-            let expression = match parse_expression(group, text) {
-                Ok(expression) => expression,
-                Err(refusal) => {
-                    self.add(Kind::Resource, &resource.name, "depends_on", refusal.message);
-                    continue;
-                }
-            };
-            match dependency::check_dependency_graph(Guid(index), &expression, &graph) {
-                Ok(()) => drop(graph.insert(Guid(index), expression)),
-                Err(refusal) => {
+            match resource.depends_on.as_deref().map(|text| names.parse(text)) {
+                None => {}
+                Some(Ok(expression)) => expressions.push((Guid(index), expression)),
+                Some(Err(refusal)) => {
                     self.add(Kind::Resource, &resource.name, "depends_on", refusal.message)
                 }
             }
+        }
+
+        if let Some((Guid(index), refusal)) = dependency::first_refused(&expressions) {
+            let name = &group.resources[index as usize].name;
+            self.add(Kind::Resource, name, "depends_on", refusal.message);
         }
     }
 }
@@ -346,11 +364,12 @@ impl Group {
     /// first. An invalid dependency expression counts as empty.
     #[must_use]
     pub fn providers_of<'a>(&'a self, resource: &'a Resource) -> Vec<&'a Resource> {
+        let names = ProviderNames::of(self);
         let mut found = vec![resource];
         let mut next = 0;
         while let Some(dependent) = found.get(next) {
             let text = dependent.depends_on.as_deref().unwrap_or_default();
-            let expression = parse_expression(self, text).unwrap_or_default();
+            let expression = names.parse(text).unwrap_or_default();
             for (index, provider) in (0_u128..).zip(&self.resources) {
                 let is_known = found.iter().any(|known| known.name == provider.name);
                 if expression.contains(Guid(index)) && !is_known {
@@ -363,12 +382,39 @@ impl Group {
     }
 }
 
-/// Parses a dependency expression, with each resource's index in the group as its id. A name that
-/// the group lacks may exist in the cluster, and gets a derived id.
+/// The resources of a group by name, for reading many dependency expressions.
+#[derive(Debug)]
+pub struct ProviderNames(BTreeMap<String, Guid>);
+
+impl ProviderNames {
+    #[must_use]
+    pub fn of(group: &Group) -> ProviderNames {
+        let numbered = group.resources.iter().enumerate().rev();
+        ProviderNames(
+            numbered.map(|(index, item)| (fold(&item.name), Guid(index as u128))).collect(),
+        )
+    }
+
+    /// Parses an expression, with each resource's index in the group as its id. A name that the group
+    /// lacks may exist in the cluster, and gets a derived id.
+    ///
+    /// # Errors
+    /// The expression is malformed.
+    pub fn parse(&self, text: &str) -> Result<Expression, Refusal> {
+        Expression::parse(text, |name| {
+            Ok(self
+                .0
+                .get(&fold(name))
+                .copied()
+                .unwrap_or_else(|| derive_id(Kind::Resource, name, 0)))
+        })
+    }
+}
+
+/// [`ProviderNames::parse`] for a single expression.
+///
+/// # Errors
+/// The expression is malformed.
 pub fn parse_expression(group: &Group, text: &str) -> Result<Expression, Refusal> {
-    Expression::parse(text, |name| {
-        let numbered = (0_u128..).zip(&group.resources);
-        let found = find(numbered, name, |(_, resource)| &resource.name);
-        Ok(found.map_or_else(|| derive_id(Kind::Resource, name, 0), |(index, _)| Guid(index)))
-    })
+    ProviderNames::of(group).parse(text)
 }

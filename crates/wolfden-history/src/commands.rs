@@ -85,6 +85,18 @@ impl Command {
         Lookup::of(state).describe(operation)
     }
 
+    /// A move that an imported log calls manual.
+    #[must_use]
+    pub fn logged_move(role: &str, to: &str) -> Command {
+        Command {
+            kind: CommandKind::Move,
+            subject: Some((NamedKind::Role, role.to_owned())),
+            role: Some(role.to_owned()),
+            node: None,
+            text: text!("a move of {} to {} was requested", text::role(role), text::node(to)),
+        }
+    }
+
     /// A change of the link between two sites.
     #[must_use]
     pub fn link(site: &str, other: &str, quality: LinkQuality) -> Command {

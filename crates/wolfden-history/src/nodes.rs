@@ -8,6 +8,7 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
+use wolfden_api::shell;
 use wolfden_engine::quorum::NoVote;
 use wolfden_engine::{Lineage, MembershipPhase};
 
@@ -777,6 +778,12 @@ impl HistoryState {
                 let is_service_only = process == Some(Process::ServiceFrozen);
                 Event::Frozen { node, roles: roles(), is_service_only }
             }
+            // An imported log may end a node's part in the story without ever missing it.
+            (NodeStatus::Unknown, None)
+                if matches!(track.coverage, Coverage::None) && !track.is_missed =>
+            {
+                return None;
+            }
             (NodeStatus::Unknown, process)
                 if was_up && !track.is_leaving && (process.is_none() || is_unexplained()) =>
             {
@@ -1504,7 +1511,10 @@ fn explain_quarantine(name: &str, membership: &Membership) -> Vec<String> {
     vec![
         format!("its failures within one hour reached QuarantineThreshold ({threshold})"),
         format!("the quarantine lasts {length} (QuarantineDuration)"),
-        format!("to end it now, run `cluster node start {name} --clear-quarantine`"),
+        format!(
+            "to end it now, run `cluster node start {} --clear-quarantine`",
+            shell::quote(name)
+        ),
     ]
 }
 

@@ -7,24 +7,26 @@
 //! A line's writer is the node that logged the line. `NodeViews` collects what each writer reports,
 //! before the reports are reconciled into one history.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use wolfden_api::Time;
 use wolfden_api::rpc::Kind;
+use wolfden_api::{Time, lookalikes};
 use wolfden_config::{Findings, Treatment};
 
 use super::ImportErrorKind;
-use super::history::{Event, Fact, LogWarning, Membership, Occurrence};
+use super::cluster_log_tables;
+use super::history::{Event, Fact, KnownState, LogWarning, Membership, Occurrence};
+use super::line_tally::LineTally;
 use super::log_line::{LineText, TimedLine};
 use super::log_names::{LogNames, NodeRef};
 use super::log_patterns::{LineKind, Match, Patterns};
 use super::merge::MergedInput;
 use super::reconcile::{NodeViews, Report};
+use super::same_cluster::Identity;
+use super::source::SAMPLE_LINES;
 
 /// Maximum number of warnings per log; the newest are kept.
 const MAX_WARNINGS: usize = 5_000;
-/// How many lines are sampled to recognize a log.
-const SAMPLE_LINES: usize = 400;
 const MS_PER_MINUTE: i64 = 60_000;
 const MS_PER_DAY: i64 = 86_400_000;
 /// The day of an excerpt that has no dates: 2000-01-01.
@@ -38,6 +40,13 @@ const SELF_NAMING_COMPONENTS: [&str; 9] =
     ["CORE", "GEM", "GUM", "JPM", "MM", "MRR", "NODE", "QUORUM", "RGP"];
 /// How Get-ClusterLog and `cluster log --destination` end the name of a node's file.
 const FILE_SUFFIX: &str = "_cluster.log";
+
+/// A log among the files of an import.
+pub(super) struct LogFile<'a> {
+    pub(super) index: usize,
+    pub(super) name: &'a str,
+    pub(super) text: &'a str,
+}
 
 /// Whether one of the first lines looks like a log line or a table heading.
 pub(super) fn is_log(text: &str) -> bool {
@@ -57,18 +66,21 @@ pub(super) fn check_version(text: &str) -> Result<(), ImportErrorKind> {
     Ok(())
 }
 
-/// Reads logs, each a file name and a text. Objects that only their lines name are added to
-/// `merged`.
-pub(super) fn read(files: &[(&str, &str)], merged: &mut MergedInput) -> NodeViews {
+/// Reads logs. Objects that only their lines name are added to `merged`.
+pub(super) fn read(files: &[LogFile<'_>], merged: &mut MergedInput) -> NodeViews {
     let patterns = Patterns::new();
     let mut names = LogNames::new(&merged.hive);
-    let mut logs: Vec<Log<'_>> =
-        files.iter().map(|(_, text)| Log::read(text, &patterns, &mut names)).collect();
+    let mut logs = Vec::new();
+    for file in files {
+        let identity = merged.identities.entry(file.index).or_default();
+        logs.push(Log::read(file.text, &patterns, &mut names, identity));
+    }
 
     names.adopt_configured_ids(&merged.hive);
-    for (log, (file_name, _)) in logs.iter_mut().zip(files) {
-        log.adopt_file_name(file_name, &mut names);
+    for (log, file) in logs.iter_mut().zip(files) {
+        log.adopt_file_name(file.name, &mut names);
         log.clock.report_guesses(&mut merged.findings);
+        log.unused.report(file.name, &mut merged.findings);
     }
     names.guess_ids(&mut merged.findings);
 
@@ -77,6 +89,17 @@ pub(super) fn read(files: &[(&str, &str)], merged: &mut MergedInput) -> NodeView
         log.add_to_views(index, &names, &mut views);
     }
     names.add_objects(&views.reports, merged);
+
+    // A node to which nothing happens shows only in the views.
+    let matches = logs.iter().flat_map(|log| &log.recognized);
+    let members: BTreeSet<u32> = matches.flat_map(|(_, found)| found.ids("old_view")).collect();
+    for name in members.into_iter().map(|id| names.node(&NodeRef::Id(id))) {
+        let is_listed =
+            merged.known_states.iter().any(|state| state.kind == Kind::Node && state.name == name);
+        if !is_listed && merged.has_object(Kind::Node, &name) {
+            merged.known_states.push(KnownState { kind: Kind::Node, name, value: "Up".to_owned() });
+        }
+    }
     views
 }
 
@@ -102,6 +125,33 @@ struct Log<'a> {
     started_at: Time,
     recognized: Vec<(Line<'a>, Match<'a>)>,
     warnings: Vec<Line<'a>>,
+    unused: UnusedLines,
+}
+
+/// The lines of a log that give no event, warning or name.
+#[derive(Default)]
+struct UnusedLines {
+    routine: usize,
+    /// Those that have no time, among others that do.
+    untimed: LineTally,
+    /// Those that begin like an event, but cannot be read.
+    garbled: LineTally,
+    /// What has garbled the first of those, if that is known.
+    advice: Option<String>,
+}
+
+impl UnusedLines {
+    fn report(&mut self, file: &str, findings: &mut Findings) {
+        let reason =
+            lookalikes::append("this looks like an event, but cannot be read", self.advice.take());
+        self.garbled.report(file, &reason, findings);
+        self.untimed.report(file, "this does not begin with the time of a log line", findings);
+        if self.routine > 0 {
+            let lines = if self.routine == 1 { "line" } else { "lines" };
+            let subject = format!("{} routine {lines} of {file}", self.routine);
+            findings.add(Treatment::LeftOut, subject, "the importer finds no event there");
+        }
+    }
 }
 
 #[derive(Clone, Copy)]
@@ -117,39 +167,73 @@ struct Line<'a> {
 }
 
 impl<'a> Log<'a> {
-    fn read(text: &'a str, patterns: &Patterns, names: &mut LogNames) -> Log<'a> {
+    fn read(
+        text: &'a str,
+        patterns: &Patterns,
+        names: &mut LogNames,
+        identity: &mut Identity,
+    ) -> Log<'a> {
         let mut log = Log::default();
-        for line in text.lines() {
-            match TimedLine::parse(line) {
-                Some(timed) => log.read_line(timed, patterns, names),
-                None => log.read_header(line, names),
+        // The lines of the current section have no times, and whether that is a table that is read.
+        let mut is_in_dump = false;
+        let mut is_in_table = false;
+        for (number, line) in (1..).zip(text.lines()).filter(|(_, line)| !line.trim().is_empty()) {
+            if let Some(timed) = TimedLine::parse(line) {
+                is_in_dump = false;
+                if !log.read_line(timed, patterns, names, identity) {
+                    log.note_unused(number, timed.text, patterns);
+                }
+            } else if line.starts_with("[=== ") {
+                log.begin_section();
+                is_in_dump = !line.contains(" Logs ");
+                is_in_table = cluster_log_tables::table_kind(line).is_some();
+            } else if !log.read_header(line, names, identity) && !is_in_table {
+                if is_in_dump {
+                    log.unused.routine += 1;
+                } else {
+                    log.unused.untimed.add(number);
+                }
             }
         }
 
-        log.warnings.drain(..log.warnings.len().saturating_sub(MAX_WARNINGS));
+        log.unused.routine +=
+            log.warnings.drain(..log.warnings.len().saturating_sub(MAX_WARNINGS)).count();
         for (line, found) in &log.recognized {
             names.note_removals(line.at, log.writers.get(line.writer), found);
         }
         log
     }
 
-    /// Reads a line without a time, which may begin a section, or name the log's node or its time
-    /// zone.
-    fn read_header(&mut self, line: &str, names: &mut LogNames) {
-        if line.starts_with("[=== ") {
-            self.begin_section();
+    fn note_unused(&mut self, number: usize, text: &str, patterns: &Patterns) {
+        if patterns.is_garbled(text) {
+            self.unused.garbled.add(number);
+            self.unused.advice = self.unused.advice.take().or_else(|| lookalikes::advice(text));
+        } else {
+            self.unused.routine += 1;
         }
-        if let Some(name) = between(line, "Current node: name (", ")") {
-            let id = between(line, "id (", ")").and_then(|id| id.parse().ok());
-            self.set_writer(names.learn_node(name, id));
-            self.is_writer_named = true;
-        }
-        self.clock.read_header(line);
+    }
+
+    /// Reads a line without a time, and returns whether it names the log's node, version or time zone.
+    fn read_header(&mut self, line: &str, names: &mut LogNames, identity: &mut Identity) -> bool {
+        let Some(name) = between(line, "Current node: name (", ")") else {
+            return self.clock.read_header(line) || line.starts_with("Build Number ");
+        };
+        let id = between(line, "id (", ")").and_then(|id| id.parse().ok());
+        identity.note_node(name, id);
+        self.set_writer(names.learn_node(name, id));
+        self.is_writer_named = true;
+        true
     }
 
     /// Reads a line that has a time, first checking whether it identifies a new writer. The line is
-    /// kept if it reports a recognized event, a warning or an error.
-    fn read_line(&mut self, timed: TimedLine<'a>, patterns: &Patterns, names: &mut LogNames) {
+    /// kept if it reports a recognized event, a warning or an error. Returns whether it is of use.
+    fn read_line(
+        &mut self,
+        timed: TimedLine<'a>,
+        patterns: &Patterns,
+        names: &mut LogNames,
+        identity: &mut Identity,
+    ) -> bool {
         let at = self.clock.utc(timed);
         let text = timed.text;
         let parts = LineText::parse(text);
@@ -185,12 +269,22 @@ impl<'a> Log<'a> {
 
         if let Some(found) = &found {
             names.learn(found, self.writers.last());
+            for (name, id) in [("node", "id"), ("from_node", "from_id"), ("own_node", "own_id")] {
+                if let Some(name) = found.get(name) {
+                    identity.note_node(name, found.ids(id).next());
+                }
+            }
         }
+        let has_names = found.is_some();
         match found.filter(|found| found.line_kind != LineKind::Names) {
             Some(found) => self.recognized.push((line, found)),
-            None if matches!(parts.level, "WARN" | "ERR") => self.warnings.push(line),
-            None => {}
+            None if matches!(parts.level, "WARN" | "ERR") => {
+                self.warnings.push(line);
+                return has_names || !patterns.is_garbled(text);
+            }
+            None => return has_names,
         }
+        true
     }
 
     fn begin_section(&mut self) {
@@ -360,7 +454,8 @@ struct LogClock {
 }
 
 impl LogClock {
-    fn read_header(&mut self, line: &str) {
+    /// Returns whether the line is about the time zone.
+    fn read_header(&mut self, line: &str) -> bool {
         self.is_local |= line.contains("generated using local time");
         if line.contains("UTC = localtime + ") {
             let number = |token: &str| {
@@ -370,6 +465,7 @@ impl LogClock {
             self.offset_minutes =
                 Some(numbers.find(|n: &i64| n.unsigned_abs() > MAX_OFFSET_HOURS).unwrap_or(0));
         }
+        line.contains("generated using ") || line.contains("UTC = localtime + ")
     }
 
     fn utc(&mut self, line: TimedLine<'_>) -> Time {

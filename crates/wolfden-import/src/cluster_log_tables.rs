@@ -11,10 +11,12 @@ use wolfden_api::names::same;
 use wolfden_api::object::Object;
 use wolfden_api::registry::{Value, ValueType};
 use wolfden_api::rpc::Kind;
-use wolfden_config::{Treatment, join_names};
 use wolfden_engine::state::properties;
 
+use super::cluster_log_events::LogFile;
 use super::history::KnownState;
+use super::line_tally::LineTally;
+use super::log_line::TimedLine;
 use super::merge::MergedInput;
 use super::sanitize_names::sanitize;
 
@@ -32,42 +34,50 @@ const TABLES: [(&str, Kind); 7] = [
 const MIN_COLUMNS: usize = 3;
 
 /// Adds the objects of the log's tables to `merged`.
-pub(super) fn read(text: &str, merged: &mut MergedInput) {
-    let mut table: Option<(Kind, Vec<String>)> = None;
-    let mut pending_kind = None;
-    let mut malformed = Vec::new();
-    for line in text.lines() {
-        let line = line.trim_end();
-        if let Some(name) = section_name(line) {
-            pending_kind =
-                TABLES.iter().find(|(table_name, _)| same(table_name, name)).map(|(_, kind)| *kind);
-            table = None;
-        } else if line.is_empty() {
-            table = None;
-        } else if let Some(kind) = pending_kind.take() {
-            let columns: Vec<String> =
-                split_fields(line).into_iter().map(|column| normalize_column(&column)).collect();
-            table = Some((kind, columns)).filter(|(_, columns)| columns.len() >= MIN_COLUMNS);
-        } else if let Some((kind, columns)) = &table {
-            let fields = split_fields(line);
-            if fields.len() == columns.len() {
-                let mut row = Row { columns, fields: &fields, unread: columns.iter().collect() };
-                read_row(*kind, &mut row, merged);
-                merged.unread_columns.extend(row.unread.into_iter().cloned());
-            } else {
-                // Only the start of the line is quoted in the report.
-                malformed.push(line.chars().take(40).collect());
+pub(super) fn read(log: &LogFile<'_>, merged: &mut MergedInput) {
+    merged.file = log.index;
+    let mut kind = None;
+    let mut columns: Option<Vec<String>> = None;
+    let mut malformed = LineTally::default();
+    for (number, line) in (1..).zip(log.text.lines().map(str::trim_end)) {
+        if section_name(line).is_some() {
+            kind = table_kind(line);
+            columns = None;
+            continue;
+        }
+        let Some(kind) = kind.filter(|_| !line.is_empty() && TimedLine::parse(line).is_none())
+        else {
+            continue;
+        };
+
+        let fields = split_fields(line);
+        match &columns {
+            None if fields.len() >= MIN_COLUMNS => {
+                columns = Some(fields.iter().map(|column| normalize_column(column)).collect());
             }
+            Some(columns) if fields.len() == columns.len() => {
+                let mut row = Row { columns, fields: &fields, unread: columns.iter().collect() };
+                if row.name().is_none() {
+                    malformed.add(number);
+                    continue;
+                }
+                read_row(kind, &mut row, merged);
+                merged.unread_columns.extend(row.unread.into_iter().cloned());
+            }
+            Some(_) | None => malformed.add(number),
         }
     }
+    malformed.report(
+        log.name,
+        "the values do not match the columns of their table",
+        &mut merged.findings,
+    );
+}
 
-    if !malformed.is_empty() {
-        let reason = format!(
-            "their values do not match the columns of their table: {}",
-            join_names(&malformed)
-        );
-        merged.findings.add(Treatment::LeftOut, "lines of the log's tables", reason);
-    }
+/// The kind of object in the table that begins with this line, if it is one that is read.
+pub(super) fn table_kind(line: &str) -> Option<Kind> {
+    let name = section_name(line.trim_end())?;
+    TABLES.iter().find(|(table_name, _)| same(table_name, name)).map(|(_, kind)| *kind)
 }
 
 /// The name between `[===` and `===]`.
@@ -108,6 +118,10 @@ struct Row<'a> {
 }
 
 impl<'a> Row<'a> {
+    fn name(&mut self) -> Option<&'a str> {
+        self.get(&["name", "nodeName", "displayName"])
+    }
+
     /// The first non-empty field in a column with one of these names.
     fn get(&mut self, names: &[&str]) -> Option<&'a str> {
         let is_match = |column: &str| names.iter().any(|name| same(name, column));
@@ -120,7 +134,7 @@ impl<'a> Row<'a> {
 /// Adds a row's object to `merged`, with its properties and its current state or, for a group, its
 /// owner. Properties that `merged` already has are kept, and a row without a name is ignored.
 fn read_row(kind: Kind, row: &mut Row<'_>, merged: &mut MergedInput) {
-    let Some(name) = row.get(&["name", "nodeName", "displayName"]) else { return };
+    let Some(name) = row.name() else { return };
     if kind == Kind::NetInterface {
         let node = row.get(&["node", "nodeId", "nodeName"]);
         if let Some((node, network)) = node.zip(row.get(&["network", "networkId", "networkName"])) {
@@ -147,6 +161,10 @@ fn read_row(kind: Kind, row: &mut Row<'_>, merged: &mut MergedInput) {
     merged.snapshot.note_state(kind, name, row.get(&["state"]));
     if kind == Kind::Group {
         merged.snapshot.note_owner(name, current_state);
+    }
+    if kind == Kind::Node {
+        merged.identity().has_all_nodes = true;
+        merged.identity().note_node(name, id.and_then(|id| id.parse().ok()));
     }
     merged.listed_kinds.insert(kind);
     merged.known_states.extend(current_state.map(|value| KnownState {

@@ -3,21 +3,27 @@
 //! An object's kind is inferred from its members. Enumerations are numbers or words, and a nested
 //! object may be just its name, because ConvertTo-Json stops at two levels.
 
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde_json::value::RawValue;
 use serde_json::{Map, Value as Json};
 use wolfden_api::built_in_types::PHYSICAL_DISK;
 use wolfden_api::checkpoint::KEY_VALUE;
+use wolfden_api::lookalikes;
 use wolfden_api::names::{fold, same};
 use wolfden_api::object::{key_for_id, parameters_subkey};
 use wolfden_api::registry::{Batch, Value, ValueType};
 use wolfden_api::rpc::Kind;
 use wolfden_config::{Treatment, subkeys};
 use wolfden_engine::quorum::Model;
-use wolfden_engine::state::{RULE_TYPES, properties};
+use wolfden_engine::state::{RULE_TYPES, kind_label_and_code, properties};
 
 use super::ImportErrorKind;
-use super::core_objects::group_containing;
+use super::core_objects::is_available_storage;
+use super::line_tally::LineTally;
 use super::merge::{MergedInput, UNKNOWN_TYPE, ids_and_names};
 use super::sanitize_names::sanitize;
+use super::shown_values::Quoting;
 
 /// Maximum nesting of arrays and wrapper objects that is searched.
 const MAX_DEPTH: usize = 8;
@@ -92,58 +98,74 @@ const ENUMERATIONS: [(&str, &[(&str, u32)]); 8] = [
 pub(super) type Object = Map<String, Json>;
 
 /// Adds every cluster object in the JSON text to `merged`. Fails if there is none.
-pub(super) fn read(text: &str, merged: &mut MergedInput) -> Result<(), ImportErrorKind> {
+pub(super) fn read(
+    file: &str,
+    text: &str,
+    merged: &mut MergedInput,
+) -> Result<(), ImportErrorKind> {
+    let count = merged.cmdlet_objects.len();
+    let mut unused = Vec::new();
     // A file may hold the output of several cmdlets, one after the other.
-    let mut count = 0;
-    for json in
-        serde_json::Deserializer::from_str(text.trim_start_matches('\u{FEFF}')).into_iter::<Json>()
-    {
-        let json = json.map_err(ImportErrorKind::InvalidJson)?;
-        count += read_nested(&json, merged, 0);
+    for json in serde_json::Deserializer::from_str(text).into_iter::<&RawValue>() {
+        let json = json.map_err(|error| {
+            let line = text.lines().nth(error.line().saturating_sub(1)).unwrap_or_default();
+            ImportErrorKind::InvalidJson(lookalikes::append(
+                error,
+                lookalikes::advice_for_syntax(line),
+            ))
+        })?;
+        read_nested(json.get(), 0, merged, &mut unused);
     }
-
-    if count == 0 {
+    if merged.cmdlet_objects.len() == count {
         return Err(ImportErrorKind::NoClusterObject);
     }
+
+    let line_ends = Vec::from_iter(text.match_indices('\n').map(|(index, _)| index));
+    let line_of = |offset: usize| 1 + line_ends.partition_point(|end| *end < offset);
+    let ranges = unused.iter().filter_map(|json| text.substr_range(json));
+    let lines: BTreeSet<usize> =
+        ranges.flat_map(|range| line_of(range.start)..=line_of(range.end)).collect();
+    let mut tally = LineTally::default();
+    lines.into_iter().for_each(|line| tally.add(line));
+    tally.report(file, "this is not an importable object", &mut merged.findings);
     Ok(())
 }
 
-/// Searches arrays and wrappers for cluster objects, and returns how many it has added.
-fn read_nested(json: &Json, merged: &mut MergedInput, depth: usize) -> usize {
-    match json {
-        Json::Array(items) if depth < MAX_DEPTH => {
-            items.iter().map(|item| read_nested(item, merged, depth + 1)).sum()
-        }
-        Json::Object(object) if depth < MAX_DEPTH => {
-            if collect(object, None, merged) {
-                return 1;
-            }
-            if let Some(name) = text_or_name(member(object, "Name")) {
-                let reason = "it is not an importable object";
-                merged.findings.add(Treatment::LeftOut, format!("'{name}'"), reason);
-            }
-            // Windows PowerShell wraps an array in { "value": [], "Count": 0 }; users wrap several
-            // outputs in one object.
-            object
-                .values()
-                .filter(|inner| inner.is_array() || inner.is_object())
-                .map(|i| read_nested(i, merged, depth + 1))
-                .sum()
-        }
-        Json::Array(_)
-        | Json::Object(_)
-        | Json::Null
-        | Json::Bool(_)
-        | Json::Number(_)
-        | Json::String(_) => 0,
+/// Searches arrays and wrappers for cluster objects. What has none is added to `unused`.
+fn read_nested<'a>(
+    json: &'a str,
+    depth: usize,
+    merged: &mut MergedInput,
+    unused: &mut Vec<&'a str>,
+) {
+    let count = merged.cmdlet_objects.len();
+    let unused_count = unused.len();
+    let mut inner: Vec<&RawValue> = serde_json::from_str(json).unwrap_or_default();
+    if let Ok(object) = serde_json::from_str::<Object>(json)
+        && !collect(object, None, merged)
+    {
+        // Windows PowerShell wraps an array in { "value": [], "Count": 0 }; users wrap several outputs
+        // in one object.
+        let members: BTreeMap<String, &RawValue> = serde_json::from_str(json).unwrap_or_default();
+        inner.extend(members.into_values().filter(|value| value.get().starts_with(['[', '{'])));
+        inner.sort_by_key(|value| value.get().as_ptr());
+    }
+
+    for value in inner.iter().filter(|_| depth < MAX_DEPTH) {
+        read_nested(value.get(), depth + 1, merged, unused);
+    }
+    let is_empty_list = json.starts_with('[') && inner.is_empty();
+    if merged.cmdlet_objects.len() == count && !is_empty_list {
+        unused.truncate(unused_count);
+        unused.push(json);
     }
 }
 
 /// Keeps an object for [`read_collected`], and returns whether it is a cluster object.
-pub(super) fn collect(object: &Object, asked_for: Option<Kind>, merged: &mut MergedInput) -> bool {
-    let is_cluster_object = read_object(object, asked_for, &mut MergedInput::default());
+pub(super) fn collect(object: Object, asked_for: Option<Kind>, merged: &mut MergedInput) -> bool {
+    let is_cluster_object = read_object(&object, asked_for, &mut MergedInput::default());
     if is_cluster_object {
-        merged.cmdlet_objects.push((object.clone(), asked_for));
+        merged.cmdlet_objects.push((object, asked_for, merged.file));
     }
     is_cluster_object
 }
@@ -151,15 +173,33 @@ pub(super) fn collect(object: &Object, asked_for: Option<Kind>, merged: &mut Mer
 /// Reads the objects of all files, in whatever order the commands were run. Objects with an id come
 /// first, so that no id is made up for them. Rows about another object come last, when the kind of
 /// that object is known. So do volumes, whose groups must not take a role's name.
-pub(super) fn read_collected(merged: &mut MergedInput) {
-    let mut objects = std::mem::take(&mut merged.cmdlet_objects);
-    objects.sort_by_cached_key(|(object, _)| {
+///
+/// # Errors
+/// That of `check_counts`, which is asked after each object.
+pub(super) fn read_collected<E>(
+    merged: &mut MergedInput,
+    check_counts: impl Fn(&MergedInput) -> Result<(), E>,
+) -> Result<(), E> {
+    let mut objects =
+        Vec::from_iter(std::mem::take(&mut merged.cmdlet_objects).into_iter().enumerate());
+    objects.sort_by_cached_key(|(_, (object, ..))| {
         let has = |name: &str| member(object, name).is_some();
         let is_about_another = ["ClusterObject", "Node", "SharedVolumeInfo"].into_iter().any(has);
         (is_about_another, !has("Id"))
     });
-    for (object, asked_for) in objects {
+    for (position, (object, asked_for, file)) in objects {
+        merged.shown.position = position;
+        merged.file = file;
         read_object(&object, asked_for, merged);
+        check_counts(merged)?;
+    }
+
+    store_witness(merged);
+    std::mem::take(&mut merged.shown).report_changes(&mut merged.findings);
+    for (id, _) in ids_and_names(&merged.hive, Kind::Resource) {
+        if merged.group_of(&id).is_some() {
+            merged.set_if_absent(&key_for_id(Kind::Resource, id), "Type", Value::sz(UNKNOWN_TYPE));
+        }
     }
 
     for (id, node) in ids_and_names(&merged.hive, Kind::Node) {
@@ -169,6 +209,7 @@ pub(super) fn read_collected(merged: &mut MergedInput) {
         domains.reverse();
         set_location(&key_for_id(Kind::Node, id), &domains, merged);
     }
+    Ok(())
 }
 
 /// Adds an object to `merged`, and returns whether it is a cluster object. `asked_for` is its kind,
@@ -197,13 +238,22 @@ pub(super) fn read_object(
     } else if object.len() == 2 && has("Resource") && has("Name") {
         read_checkpoint(object, merged);
     } else if has("ClusterObject") && has("OwnerNodes") {
+        if text_or_name(member(object, "ClusterObject")).is_none() {
+            return false;
+        }
         read_owners(object, asked_for, merged);
     } else if has("ClusterObject") && has("Value") {
+        if name.is_none() || text_or_name(member(object, "ClusterObject")).is_none() {
+            return false;
+        }
         read_parameter(object, asked_for, merged);
     } else if has("DependencyExpression") && has("Resource") {
-        let resource = text_or_name(member(object, "Resource")).unwrap_or_default();
+        let Some(resource) = text_or_name(member(object, "Resource")) else { return false };
         let text = text_or_name(member(object, "DependencyExpression")).unwrap_or_default();
-        merged.expressions.push((resource, text));
+        let subject = format!("the dependencies of '{resource}'");
+        if merged.shown.is_latest(&subject, &format!("'{text}'"), Quoting::Allowed) {
+            merged.expressions.push((resource, text));
+        }
     } else if has("QuorumResource") {
         read_quorum(object, merged);
     } else if has("Node") && has("Network") {
@@ -212,13 +262,13 @@ pub(super) fn read_object(
         let Some(network) = text_or_name(member(object, "Network")) else { return false };
         merged.add_interface(&name, &node, &network);
         let state = text_or_name(member(object, "State"));
-        merged.snapshot.note_state(Kind::NetInterface, &name, state.as_deref());
+        merged.show_state(Kind::NetInterface, &name, state.as_deref());
     } else {
         match (infer_kind(object, asked_for), name) {
             // `Get-Cluster | Format-List *Subnet*` has no name.
             (Some(Kind::Cluster), name) => {
                 if let Some(name) = &name {
-                    merged.set_if_absent("", "ClusterName", Value::sz(name));
+                    set_cluster_name(name, merged);
                 }
                 read_properties(
                     object,
@@ -247,10 +297,35 @@ pub(super) fn read_object(
     }
 
     if let Some(cluster) = text_or_name(member(object, "Cluster")) {
-        merged.set_if_absent("", "ClusterName", Value::sz(&cluster));
+        set_cluster_name(&cluster, merged);
     }
-    merged.owner_nodes.extend(text_or_name(member(object, "OwnerNode")));
+    if let Some(node) = text_or_name(member(object, "OwnerNode")) {
+        merged.identity().note_node(&node, None);
+        merged.owner_nodes.insert(node);
+    }
     true
+}
+
+fn set_cluster_name(name: &str, merged: &mut MergedInput) {
+    // Some output has the name with its domain.
+    let name = name.split('.').next().unwrap_or_default();
+    merged.identity().cluster_name = Some(name.to_owned());
+    merged.set_shown(
+        "",
+        "ClusterName",
+        Value::sz(name),
+        "the name of the cluster",
+        Quoting::Allowed,
+    );
+}
+
+/// As in `group 'Web'`.
+fn describe(kind: Kind, name: &str) -> String {
+    if kind == Kind::Cluster {
+        "the cluster".to_owned()
+    } else {
+        format!("{} '{name}'", kind_label_and_code(kind).0)
+    }
 }
 
 /// Infers the kind of an object from its members, trying the most reliable evidence first. Users
@@ -308,6 +383,11 @@ fn listed_names(object: &Object, name: &str) -> Vec<String> {
     }
 }
 
+/// Like [`listed_names`], but `None` if the member is missing or was cut short.
+fn shown_names(object: &Object, name: &str) -> Option<Vec<String>> {
+    member(object, name).filter(|json| !json.is_null()).map(|_| listed_names(object, name))
+}
+
 fn read_named_object(object: &Object, kind: Kind, name: &str, merged: &mut MergedInput) {
     let id = text_or_name(member(object, "Id"));
     let key = merged.ensure_object(kind, id.as_deref(), name);
@@ -317,16 +397,28 @@ fn read_named_object(object: &Object, kind: Kind, name: &str, merged: &mut Merge
         merged.apply(&Batch::at("").create_key(&key).set_value("Name", Value::sz(&display_name)));
     }
     if kind == Kind::Node {
+        merged.identity().note_node(name, id.as_ref().and_then(|id| id.parse().ok()));
         merged.listed_node_ids.push(id);
         read_fault_domain(object, &key, merged);
     }
     if kind == Kind::Group {
-        merged.snapshot.note_owner(name, text_or_name(member(object, "OwnerNode")).as_deref());
+        merged.show_owner(name, text_or_name(member(object, "OwnerNode")).as_deref());
     }
     if kind == Kind::GroupSet {
-        merged.set_id_list(&key, "Groups", Kind::Group, &listed_names(object, "GroupNames"));
-        let providers = listed_names(object, "ProviderNames");
-        merged.set_id_list(&key, "ProviderGroups", Kind::GroupSet, &providers);
+        for (column, value, listed) in [
+            ("GroupNames", "Groups", Kind::Group),
+            ("ProviderNames", "ProviderGroups", Kind::GroupSet),
+        ] {
+            if let Some(names) = shown_names(object, column) {
+                merged.set_id_list(
+                    &key,
+                    value,
+                    listed,
+                    &names,
+                    &format!("{column} of {}", describe(kind, name)),
+                );
+            }
+        }
     }
     read_properties(object, kind, &key, name, merged);
 }
@@ -361,12 +453,18 @@ fn read_shared_volume(object: &Object, name: &str, merged: &mut MergedInput) {
     merged.set_if_absent(&disk, "Type", Value::sz(PHYSICAL_DISK));
     read_properties(object, Kind::Resource, &disk, name, merged);
 
-    let disk_id = disk.rsplit('\\').next().unwrap_or_default();
-    let group = group_containing(&merged.hive, disk_id).unwrap_or_else(|| {
+    // A disk that was listed in Available Storage has left it to become a volume.
+    let is_storage = |group: &&str| {
+        !merged.has_registry
+            && merged.hive.sz(group, "Name").is_some_and(|name| is_available_storage(&name))
+    };
+    let known = merged.group_of(&disk).filter(|group| !is_storage(group)).map(str::to_owned);
+    let group = known.unwrap_or_else(|| {
         let folder = volume_folder(object, name, merged);
-        merged.ensure_object(Kind::Group, None, &folder)
+        let group = merged.ensure_object(Kind::Group, None, &folder);
+        merged.move_to_group(&group, &disk);
+        group
     });
-    merged.add_to_group(&group, &disk);
     merged.set_if_absent(
         &group,
         properties::common::group::GROUP_TYPE,
@@ -375,7 +473,7 @@ fn read_shared_volume(object: &Object, name: &str, merged: &mut MergedInput) {
 
     let group_name = merged.hive.sz(&group, "Name").unwrap_or_default();
     let owner = text_or_name(member(object, "OwnerNode").or(member(object, "Node")));
-    merged.snapshot.note_owner(&group_name, owner.as_deref());
+    merged.show_owner(&group_name, owner.as_deref());
     merged.owner_nodes.extend(owner);
 }
 
@@ -418,33 +516,46 @@ fn read_checkpoint(object: &Object, merged: &mut MergedInput) {
 
 fn read_affinity_rule(object: &Object, name: &str, merged: &mut MergedInput) {
     let key = merged.ensure_object(Kind::AffinityRule, None, &sanitize(name, Kind::AffinityRule));
+    let rule = describe(Kind::AffinityRule, name);
     for setting in ["RuleType", "Enabled"] {
         let Some(word) = text_or_name(member(object, setting)) else { continue };
         if let Some(number) = word_to_number(setting, &word).or_else(|| word.parse().ok()) {
-            merged.set_if_absent(&key, setting, Value::dword(number));
+            merged.set_shown(
+                &key,
+                setting,
+                Value::dword(number),
+                &format!("{setting} of {rule}"),
+                Quoting::Allowed,
+            );
         }
     }
-    merged.set_id_list(&key, "Groups", Kind::Group, &listed_names(object, "Groups"));
+    if let Some(groups) = shown_names(object, "Groups") {
+        merged.set_id_list(&key, "Groups", Kind::Group, &groups, &format!("Groups of {rule}"));
+    }
 }
 
 fn read_resource(object: &Object, name: &str, merged: &mut MergedInput) {
     let key =
         merged.ensure_object(Kind::Resource, member(object, "Id").and_then(Json::as_str), name);
     if let Some(type_name) = text_or_name(member(object, "ResourceType")) {
-        merged.set_if_absent(&key, "Type", Value::sz(&type_name));
+        let subject = format!("the type of '{name}'");
+        merged.set_shown(&key, "Type", Value::sz(&type_name), &subject, Quoting::Allowed);
     }
     if let Some(group) = text_or_name(member(object, "OwnerGroup")) {
-        merged.set_if_absent(&key, "Type", Value::sz(UNKNOWN_TYPE));
-        merged.snapshot.note_owner(&group, text_or_name(member(object, "OwnerNode")).as_deref());
-        let group = merged.ensure_object(Kind::Group, None, &group);
-        merged.add_to_group(&group, &key);
+        merged.show_owner(&group, text_or_name(member(object, "OwnerNode")).as_deref());
+        let group_key = merged.ensure_object(Kind::Group, None, &group);
+        let subject = format!("the group of '{name}'");
+        let is_placed = merged.group_of(&key).is_some() && !merged.shown.has(&subject);
+        if !is_placed && merged.shown.is_latest(&subject, &group, Quoting::Allowed) {
+            merged.move_to_group(&group_key, &key);
+        }
     }
     read_properties(object, Kind::Resource, &key, name, merged);
 }
 
 /// Reads the members that are common properties, and notes those that are not understood.
 fn read_properties(object: &Object, kind: Kind, key: &str, owner: &str, merged: &mut MergedInput) {
-    merged.snapshot.note_state(kind, owner, text_or_name(member(object, "State")).as_deref());
+    merged.show_state(kind, owner, text_or_name(member(object, "State")).as_deref());
     for (name, json) in object {
         let renamed = PROPERTY_NAMES.iter().find(|(member_name, _)| same(member_name, name));
         let property = renamed.map_or(name.as_str(), |(_, property)| *property);
@@ -468,7 +579,11 @@ fn read_properties(object: &Object, kind: Kind, key: &str, owner: &str, merged: 
             _ => None,
         };
         match to_registry_value(number.as_ref().unwrap_or(json), definition.kind) {
-            Some(value) => merged.set_if_absent(key, definition.name, value),
+            Some(value) => {
+                let subject = format!("{} of {}", definition.name, describe(kind, owner));
+                let quoting = if is_numeric { Quoting::Allowed } else { Quoting::Forbidden };
+                merged.set_shown(key, definition.name, value, &subject, quoting);
+            }
             None if definition.read_only && definition.name != "GroupType" => {}
             None => merged.findings.add(
                 Treatment::LeftOut,
@@ -553,7 +668,16 @@ fn read_parameter(object: &Object, asked_for: Option<Kind>, merged: &mut MergedI
         parameters_subkey(&merged.ensure_object(kind.unwrap_or(Kind::Resource), None, &owner))
     };
     match value {
-        Some(value) => merged.set_if_absent(&key, &name, value),
+        Some(value) => {
+            let object = describe(kind.unwrap_or(Kind::Resource), &owner);
+            merged.set_shown(
+                &key,
+                &name,
+                value,
+                &format!("the parameter {name} of {object}"),
+                Quoting::Forbidden,
+            );
+        }
         None => merged.findings.add(
             Treatment::LeftOut,
             format!("{name} of '{owner}'"),
@@ -566,14 +690,20 @@ fn read_parameter(object: &Object, asked_for: Option<Kind>, merged: &mut MergedI
 /// of a group.
 fn read_owners(object: &Object, asked_for: Option<Kind>, merged: &mut MergedInput) {
     let Some(owner) = text_or_name(member(object, "ClusterObject")) else { return };
-    let nodes = listed_names(object, "OwnerNodes");
-    if nodes.is_empty() {
+    let Some(nodes) = shown_names(object, "OwnerNodes") else { return };
+    let is_known =
+        [Kind::Group, Kind::Resource].iter().any(|kind| merged.has_object(*kind, &owner));
+    if nodes.is_empty() && !is_known {
         return;
     }
 
     let subject = format!("the owners of '{owner}'");
     let is_group = merged.has_object(Kind::Group, &owner);
-    if asked_for.is_none() && is_group && merged.has_object(Kind::Resource, &owner) {
+    if asked_for.is_none()
+        && !nodes.is_empty()
+        && is_group
+        && merged.has_object(Kind::Resource, &owner)
+    {
         let reason = "a group and a resource have this name, and the group is assumed; include the \
             command with its output";
         merged.findings.add(Treatment::Guessed, &subject, reason);
@@ -586,12 +716,30 @@ fn read_owners(object: &Object, asked_for: Option<Kind>, merged: &mut MergedInpu
     }
     let key = merged.ensure_object(kind, None, &owner);
     let value = if kind == Kind::Group { "PreferredOwners" } else { "PossibleOwners" };
-    merged.set_id_list(&key, value, Kind::Node, &nodes);
+    merged.set_id_list(
+        &key,
+        value,
+        Kind::Node,
+        &nodes,
+        &format!("the owners of {}", describe(kind, &owner)),
+    );
 }
 
 fn read_quorum(object: &Object, merged: &mut MergedInput) {
-    merged.quorum_type = Some(text_or_name(member(object, "QuorumType")).unwrap_or_default());
-    let Some(witness) = text_or_name(member(object, "QuorumResource")) else { return };
+    let witness = text_or_name(member(object, "QuorumResource"));
+    if merged.shown.is_latest("the witness", witness.as_deref().unwrap_or("none"), Quoting::Allowed)
+    {
+        let model = text_or_name(member(object, "QuorumType"));
+        let is_same_witness = merged.shown_witness == witness;
+        merged.quorum_type = Some(
+            model.or(merged.quorum_type.take().filter(|_| is_same_witness)).unwrap_or_default(),
+        );
+        merged.shown_witness = witness;
+    }
+}
+
+fn store_witness(merged: &mut MergedInput) {
+    let Some(witness) = merged.shown_witness.take() else { return };
     let key = merged.ensure_object(Kind::Resource, None, &witness);
     merged.set_if_absent(
         "Quorum",
@@ -599,9 +747,7 @@ fn read_quorum(object: &Object, merged: &mut MergedInput) {
         Value::sz(key.rsplit('\\').next().unwrap_or_default()),
     );
 
-    let is_disk_only = text_or_name(member(object, "QuorumType"))
-        .is_some_and(|model| same(&model, Model::DiskOnly.name()));
-    if is_disk_only {
+    if merged.quorum_type.as_ref().is_some_and(|model| same(model, Model::DiskOnly.name())) {
         merged.set_if_absent("Quorum", "MaxQuorumLogSize", Value::dword(Model::DiskOnly.size()));
     }
 }

@@ -4,8 +4,10 @@
 //! Each list and each row becomes an object like those of `ConvertTo-Json`, which `cmdlet_json`
 //! reads. A value that the console has cut short is left out and reported.
 
+use std::collections::BTreeMap;
+use std::ops::Range;
+
 use serde_json::Value as Json;
-use unicode_width::UnicodeWidthChar;
 use wolfden_api::Guid;
 use wolfden_api::names::same;
 use wolfden_api::rpc::Kind;
@@ -13,126 +15,222 @@ use wolfden_config::{Treatment, join_names};
 
 use super::ImportErrorKind;
 use super::cmdlet_json::{self, Object};
+use super::console_table::{self, Table};
+use super::line_tally::LineTally;
 use super::merge::MergedInput;
+use super::pasted_command::{self, Output};
+use super::source::SAMPLE_LINES;
 
-/// How many lines are sampled to recognize the output.
-const SAMPLE_LINES: usize = 400;
-/// The cmdlets whose output may not show what it lists.
-const CMDLETS: [(&str, Kind); 8] = [
-    ("Get-Cluster", Kind::Cluster),
-    ("Get-ClusterNode", Kind::Node),
-    ("Get-ClusterGroup", Kind::Group),
-    ("Get-ClusterGroupSet", Kind::GroupSet),
-    ("Get-ClusterResource", Kind::Resource),
-    ("Get-ClusterResourceType", Kind::ResourceType),
-    ("Get-ClusterNetwork", Kind::Network),
-    ("Get-ClusterNetworkInterface", Kind::NetInterface),
-];
 /// Headings that the console shows in place of the name of a member.
 const HEADINGS: [(&str, &str); 2] = [("Object", "ClusterObject"), ("Group", "OwnerGroup")];
-/// Stands for the second column of a wide character.
-const FILLER: char = '\0';
+
+// Why a line is not used.
+const NO_OUTPUT: &str = "this is not a command, a table or a list";
+const NO_ROW: &str = "this does not fit the columns of its table; use | Format-List *";
+const FOREIGN: &str = "this is not the output of a cluster cmdlet";
+const NO_OBJECT: &str = "the name is incomplete, or this is no importable object; paste the command \
+    too, and use | Format-List *";
 
 /// One list, or one row of a table.
 #[derive(Default)]
 struct Record {
     members: Vec<(String, String)>,
-    /// The kind of object that the preceding command lists, if that is known.
-    kind: Option<Kind>,
+    output: Output,
+    /// The indexes of its lines.
+    lines: Range<usize>,
+    /// The indexes of its table's headings and dashes.
+    heading_lines: Range<usize>,
+}
+
+/// Splits console output into records, one line at a time.
+#[derive(Default)]
+struct Parser {
+    records: Vec<Record>,
+    /// For each line, why it is not used. Those of a record are unused until it has been read.
+    unused: Vec<Option<&'static str>>,
+    list: Record,
+    /// The column of the colons in `list`. A line that is indented beyond it continues a value.
+    colon_column: usize,
+    table: Option<(Table, Range<usize>)>,
+    /// What the last command has printed. That ends with the first record of another shape.
+    output: Output,
+    shape: Option<Vec<String>>,
 }
 
 /// Whether the first lines describe a cluster object.
 pub(super) fn is_cmdlet_text(text: &str) -> bool {
-    let records = parse(text.lines().take(SAMPLE_LINES));
-    records.iter().any(|record| {
-        cmdlet_json::read_object(&record.to_object(), record.kind, &mut MergedInput::default())
+    let records = Parser::run(text.lines().take(SAMPLE_LINES)).records;
+    records.iter().filter(|record| record.output != Output::Foreign).any(|record| {
+        cmdlet_json::read_object(&record.to_object(), record.kind(), &mut MergedInput::default())
     })
 }
 
 /// Adds every cluster object in the text to `merged`. Fails if there is none.
-pub(super) fn read(text: &str, merged: &mut MergedInput) -> Result<(), ImportErrorKind> {
-    let records = parse(text.lines());
-    let count = records
-        .iter()
-        .filter(|record| cmdlet_json::collect(&record.to_object(), record.kind, merged))
-        .count();
-    if count == 0 {
+pub(super) fn read(
+    file: &str,
+    text: &str,
+    merged: &mut MergedInput,
+) -> Result<(), ImportErrorKind> {
+    let Parser { records, mut unused, .. } = Parser::run(text.lines());
+    let mut has_object = false;
+    let mut cut_names = Vec::new();
+    let mut cut_lines = LineTally::default();
+    for record in records.iter().filter(|record| record.output != Output::Foreign) {
+        if cmdlet_json::collect(record.to_object(), record.kind(), merged) {
+            has_object = true;
+            unused[record.lines.clone()].fill(None);
+            unused[record.heading_lines.clone()].fill(None);
+        }
+
+        let count = cut_names.len();
+        let cut = record.members.iter().filter(|(_, value)| is_cut_short(value));
+        cut_names.extend(cut.map(|(name, _)| name.clone()));
+        if cut_names.len() > count {
+            cut_lines.add(record.lines.start + 1);
+        }
+    }
+    if !has_object {
         return Err(ImportErrorKind::NoClusterObject);
     }
 
-    let members = records.iter().flat_map(|record| &record.members);
-    let mut cut: Vec<String> =
-        members.filter(|(_, value)| is_cut_short(value)).map(|(name, _)| name.clone()).collect();
-    cut.sort();
-    cut.dedup();
-    if !cut.is_empty() {
-        let reason = "the console truncated them; use | ConvertTo-Json -Depth 4";
-        merged.findings.add(Treatment::LeftOut, format!("values of {}", join_names(&cut)), reason);
-    }
-
-    if count < records.len() {
+    cut_names.sort();
+    cut_names.dedup();
+    if let Some(lines) = cut_lines.describe(file) {
         let reason =
-            "their names are incomplete, or they are not importable objects; use | Format-List *";
+            format!("the console truncated them, at {lines}; use | ConvertTo-Json -Depth 4");
         merged.findings.add(
             Treatment::LeftOut,
-            format!("{} lists or rows", records.len() - count),
+            format!("values of {}", join_names(&cut_names)),
             reason,
         );
+    }
+
+    let mut tallies: BTreeMap<&str, LineTally> = BTreeMap::new();
+    for (number, reason) in (1..).zip(unused).filter_map(|(number, reason)| Some((number, reason?)))
+    {
+        tallies.entry(reason).or_default().add(number);
+    }
+    for (reason, tally) in tallies {
+        tally.report(file, reason, &mut merged.findings);
     }
     Ok(())
 }
 
-/// Splits console output into one record for each `Name : value` list and each table row. A pasted
-/// command line determines the kind of object in the records that follow it.
-fn parse<'a>(lines: impl Iterator<Item = &'a str>) -> Vec<Record> {
-    let mut lines = lines.map(str::trim_end).peekable();
-    let mut records = Vec::new();
-    let mut list = Record::default();
-    let mut kind: Option<Kind> = None;
-    let mut table: Option<Table> = None;
-    // The column of the colons in the current list. A line that is indented beyond it continues a
-    // value.
-    let mut colon_column = 0;
+impl Parser {
+    fn run<'a>(lines: impl Iterator<Item = &'a str>) -> Parser {
+        let mut parser = Parser::default();
+        let mut lines = lines.map(str::trim_end).peekable();
+        while let Some(line) = lines.next() {
+            let index = parser.unused.len();
+            parser.unused.push(None);
+            if parser.table.is_none() && parser.read_list_line(index, line) {
+                continue;
+            }
 
-    while let Some(line) = lines.next() {
+            parser.end_list();
+            let is_heading = !line.is_empty() && !line.contains(['>', '|']);
+            match lines.next_if(|next| is_heading && console_table::is_rule(next)) {
+                Some(rule) => {
+                    parser.unused[index] = Some(NO_OBJECT);
+                    parser.unused.push(Some(NO_OBJECT));
+                    parser.table = Some((Table::new(line, rule), index..index + 2));
+                }
+                None => parser.read_other_line(index, line),
+            }
+        }
+        parser.end_list();
+        parser
+    }
+
+    /// Returns false if the line is not part of a list.
+    fn read_list_line(&mut self, index: usize, line: &str) -> bool {
+        let line = console_table::expand_tabs(line);
         let indent = line.len() - line.trim_start().len();
-        if indent > colon_column
-            && let Some((_, value)) = list.members.last_mut()
+        if indent > self.colon_column
+            && let Some((_, value)) = self.list.members.last_mut()
         {
             // The console breaks a line between words, unless one word fills it.
-            let separator = if value.contains(' ') || value.ends_with(',') { " " } else { "" };
-            *value = format!("{value}{separator}{}", line.trim_start());
-            continue;
+            if value.contains(' ') || value.ends_with(',') {
+                value.push(' ');
+            }
+            value.push_str(line.trim_start());
+            self.list.lines.end = index + 1;
+            return true;
         }
 
-        let member = if table.is_none() { split_member(line) } else { None };
+        let Some((name, value)) = split_member(&line) else { return false };
+        if matches!(name, "WARNING" | "VERBOSE") {
+            self.end_list();
+            self.unused[index] = Some(NO_OUTPUT);
+            return true;
+        }
         // Blank lines between lists get lost in pasting, so a repeated name also starts a new list.
-        if member.is_none_or(|(name, _)| list.members.iter().any(|(known, _)| same(known, name))) {
-            records.push(std::mem::take(&mut list));
+        if self.list.members.iter().any(|(known, _)| same(known, name)) {
+            self.end_list();
+        }
+        if self.list.members.is_empty() {
+            self.list.lines.start = index;
+        }
+        self.colon_column = line.find(':').unwrap_or(0);
+        self.list.members.push((name.to_owned(), value.to_owned()));
+        self.list.lines.end = index + 1;
+        true
+    }
+
+    /// Reads a blank line, a row, a command or other text.
+    fn read_other_line(&mut self, index: usize, line: &str) {
+        if line.is_empty() {
+            self.table = None;
+            return;
         }
 
-        if let Some((name, value)) = member {
-            colon_column = line.find(':').unwrap_or(0);
-            list.kind = kind;
-            list.members.push((name.to_owned(), value.to_owned()));
-        } else if let Some(cmdlet) = last_cmdlet(line) {
-            kind = asked_for(line, cmdlet);
-            table = None;
-        } else if let Some(rule) = lines.next_if(|next| !line.is_empty() && is_rule(next)) {
-            table = Some(Table::new(line, rule));
-        } else if line.trim_start().starts_with("PS ") {
-            kind = None;
-            table = None;
-        } else if line.is_empty() {
-            table = None;
-        } else if let Some(table) = &table {
-            records.push(Record { members: table.row(line), kind });
+        let has_prompt = pasted_command::has_prompt(line);
+        let output = pasted_command::output_of(line);
+        // A transcript has a line of asterisks above its footer.
+        let ends_table = has_prompt
+            || matches!(output, Output::Cluster(_))
+            || line.bytes().all(|byte| byte == b'*');
+        if let Some((table, heading_lines)) = self.table.as_ref().filter(|_| !ends_table) {
+            if let Some(members) = table.row(line) {
+                let heading_lines = heading_lines.clone();
+                self.add(Record {
+                    members,
+                    lines: index..index + 1,
+                    heading_lines,
+                    ..Record::default()
+                });
+                return;
+            }
+            if output == Output::Unknown {
+                self.unused[index] = Some(NO_ROW);
+                return;
+            }
+        }
+
+        self.table = None;
+        self.output = output;
+        self.shape = None;
+        self.unused[index] = (!has_prompt && output == Output::Unknown).then_some(NO_OUTPUT);
+    }
+
+    fn end_list(&mut self) {
+        let list = std::mem::take(&mut self.list);
+        if !list.members.is_empty() {
+            self.add(list);
         }
     }
 
-    records.push(list);
-    records.retain(|record| !record.members.is_empty());
-    records
+    fn add(&mut self, record: Record) {
+        let names = || record.members.iter().map(|(name, _)| name);
+        if !names().eq(self.shape.get_or_insert_with(|| names().cloned().collect()).iter()) {
+            self.output = Output::Unknown;
+        }
+
+        let reason = if self.output == Output::Foreign { FOREIGN } else { NO_OBJECT };
+        self.unused[record.lines.clone()].fill(Some(reason));
+        self.unused[record.heading_lines.clone()].fill(Some(reason));
+        self.records.push(Record { output: self.output, ..record });
+    }
 }
 
 /// Splits `Name   : value`.
@@ -145,98 +243,19 @@ fn split_member(line: &str) -> Option<(&str, &str)> {
         .then(|| (name, value.trim()))
 }
 
-/// The last cluster cmdlet of a command line, which is the one whose output follows.
-fn last_cmdlet(line: &str) -> Option<&str> {
-    const PREFIX: &str = "Get-Cluster";
-    let is_cmdlet = |word: &&str| word.get(..PREFIX.len()).is_some_and(|start| same(start, PREFIX));
-    line.split(|ch: char| !ch.is_ascii_alphabetic() && ch != '-').rfind(is_cmdlet)
-}
-
-/// The kind of object that a command line is about. Owners and parameters belong to the object that
-/// is named by a parameter or comes from the pipeline.
-fn asked_for(line: &str, cmdlet: &str) -> Option<Kind> {
-    let kind_of =
-        |word: &str| CMDLETS.iter().find(|(name, _)| same(name, word)).map(|(_, kind)| *kind);
-    if !same(cmdlet, "Get-ClusterOwnerNode") && !same(cmdlet, "Get-ClusterParameter") {
-        return kind_of(cmdlet);
-    }
-
-    let mut words = line.rsplit(|ch: char| !ch.is_ascii_alphabetic() && ch != '-');
-    words.find_map(|word| match word.to_ascii_lowercase().as_str() {
-        "-group" => Some(Kind::Group),
-        "-resource" | "get-clustersharedvolume" => Some(Kind::Resource),
-        "-resourcetype" => Some(Kind::ResourceType),
-        _ => kind_of(word),
-    })
-}
-
-/// Whether `line` is the line of dashes below the headings of a table.
-fn is_rule(line: &str) -> bool {
-    line.contains("--") && line.chars().all(|ch| matches!(ch, '-' | ' '))
-}
-
 fn is_cut_short(value: &str) -> bool {
     let value = value.trim_end_matches('}');
     value.ends_with("...") || value.ends_with('…')
 }
 
-/// The columns of a table: each heading, and the character at which it begins.
-struct Table(Vec<(String, usize)>);
-
-impl Table {
-    fn new(headings: &str, rule: &str) -> Table {
-        let rule = rule.as_bytes();
-        let starts = (0..rule.len())
-            .filter(|index| rule[*index] == b'-' && (*index == 0 || rule[index - 1] == b' '));
-        Table(headings.split_whitespace().map(str::to_owned).zip(starts).collect())
-    }
-
-    /// The character in each column of a line. A console gives an East Asian character two columns,
-    /// but redirected output may not, so the layout that fits the headings better is used.
-    fn align(&self, line: &str) -> Vec<char> {
-        let narrow: Vec<char> = line.chars().collect();
-        let mut wide = Vec::new();
-        for ch in line.chars() {
-            wide.push(ch);
-            if ch.width() == Some(2) {
-                wide.push(FILLER);
-            }
-        }
-
-        let aligned_cells = |chars: &[char]| {
-            let edges =
-                self.0.iter().filter_map(|(_, start)| chars.get(start.checked_sub(1)?..=*start));
-            edges.filter(|edge| edge[0] == ' ' && edge[1] != ' ').count()
-        };
-        if aligned_cells(&narrow) > aligned_cells(&wide) { narrow } else { wide }
-    }
-
-    /// Splits a line into cells, and pairs each cell with its heading.
-    fn row(&self, line: &str) -> Vec<(String, String)> {
-        let chars = self.align(line);
-        // A value that is aligned to the right may begin before its heading.
-        let cell_start = |heading_start: usize| {
-            let is_inside_word = |index: usize| {
-                index > 0 && index < chars.len() && chars[index] != ' ' && chars[index - 1] != ' '
-            };
-            (0..=heading_start.min(chars.len()))
-                .rev()
-                .find(|index| !is_inside_word(*index))
-                .unwrap_or(0)
-        };
-
-        let mut bounds = vec![0];
-        bounds.extend(self.0.iter().skip(1).map(|(_, start)| cell_start(*start)));
-        bounds.push(chars.len());
-
-        let cells = bounds.windows(2).map(|ends| {
-            String::from_iter(&chars[ends[0]..ends[1]]).replace(FILLER, "").trim().to_owned()
-        });
-        self.0.iter().map(|(heading, _)| heading.clone()).zip(cells).collect()
-    }
-}
-
 impl Record {
+    fn kind(&self) -> Option<Kind> {
+        match self.output {
+            Output::Cluster(kind) => kind,
+            Output::Unknown | Output::Foreign => None,
+        }
+    }
+
     fn to_object(&self) -> Object {
         let member = |(name, value): &(String, String)| {
             let name = HEADINGS

@@ -27,6 +27,13 @@ pub struct Event {
     pub text: String,
 }
 
+impl Event {
+    /// The `MoveType` that the line of a move names, such as `NodeDown`.
+    pub(super) fn move_type(&self) -> Option<&str> {
+        self.text.rsplit_once("MoveType::")?.1.split(|letter: char| !letter.is_alphabetic()).next()
+    }
+}
+
 /// A line that is not an event but may explain one: a warning, an error, or the view of a node that
 /// lost quorum.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -88,8 +88,10 @@ fn has_valid_parameters(resource: &Resource) -> bool {
             let path = text(name);
             !path.is_empty() && !path.contains('\\') && path.get(1..2) != Some(":")
         }
-        HostingRule::Named => !text("Name").is_empty() || !text("DnsName").is_empty(),
-        HostingRule::Providers => true,
+        HostingRule::Providers if resource.class() != Class::Name => true,
+        HostingRule::Named | HostingRule::Providers => {
+            !text("Name").is_empty() || !text("DnsName").is_empty()
+        }
     }
 }
 

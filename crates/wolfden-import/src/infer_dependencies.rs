@@ -6,8 +6,11 @@ use wolfden_api::names::same;
 use wolfden_config::{Document, Findings, Group, Resource, Treatment};
 
 /// Dependent and provider types, for types that do not simply depend on disks and names.
-const TYPE_DEPENDENCIES: [(&str, &str); 2] =
-    [("Virtual Machine", "Virtual Machine Configuration"), ("MSMQTriggers", "MSMQ")];
+const TYPE_DEPENDENCIES: [(&str, &str); 3] = [
+    ("Virtual Machine", "Virtual Machine Configuration"),
+    ("MSMQTriggers", "MSMQ"),
+    ("SQL Server Agent", "SQL Server"),
+];
 
 /// Infers dependencies, but only if the document has none at all.
 pub(super) fn infer_all(document: &mut Document, findings: &mut Findings) {

@@ -12,7 +12,9 @@
 //!
 //! | file | purpose |
 //! |---|---|
-//! | `encoding` | text encoding detection |
+//! | `source` | what a file is, and its text |
+//! | `line_tally` | the lines that are not used |
+//! | `same_cluster` | whether the files belong together |
 //! | `registry_export` | registry exports, even if truncated or from a hive loaded under another name |
 //! | `cluster_log_tables` | the tables of a cluster log |
 //! | `log_line` | the parts of a log line |
@@ -24,6 +26,8 @@
 //! | `log_history` | what ran where and when, for the dashboard and for reports |
 //! | `cmdlet_json` | the objects of cmdlets, from JSON |
 //! | `cmdlet_text` | the same from the lists and tables of a console |
+//! | `pasted_command`, `console_table` | the commands and the rows in such text |
+//! | `shown_values` | the later of two values |
 //! | `windows_version` | which version of Windows the files come from |
 //! | `core_objects` | the core groups and the witness |
 //! | `snapshot` | current states and owners |
@@ -47,12 +51,13 @@ mod cluster_log_events;
 mod cluster_log_tables;
 mod cmdlet_json;
 mod cmdlet_text;
+mod console_table;
 mod core_objects;
-mod encoding;
 mod gaps;
 mod history;
 mod hostable_resources;
 mod infer_dependencies;
+mod line_tally;
 mod log_history;
 mod log_line;
 mod log_names;
@@ -60,33 +65,34 @@ mod log_patterns;
 mod merge;
 mod networks;
 mod normalize;
+mod pasted_command;
 mod reconcile;
 mod registry_export;
+mod same_cluster;
 mod sanitize_names;
 mod secrets;
+mod shown_values;
 mod snapshot;
+mod source;
 mod stand_ins;
 mod windows_version;
 
 pub use self::history::{Event, Fact, KnownState, LogWarning, Membership, Occurrence};
 pub use self::log_history::{LogHistory, LogLine, log_history};
+pub use self::source::{Origin, Source};
 pub use self::stand_ins::use_stand_ins;
 
 use wolfden_api::WindowsVersion;
+use wolfden_api::rpc::Kind;
 use wolfden_config::{Document, Findings, hive_to_document};
+use wolfden_engine::state::limits;
 
+use cluster_log_events::LogFile;
 use merge::MergedInput;
+use source::SourceKind;
 
 /// Maximum size of an input file, in bytes. Fits the log of a busy week.
 pub const MAX_FILE_BYTES: usize = 512 << 20;
-
-/// A file to import.
-#[derive(Clone, Copy, Debug)]
-pub struct Source<'a> {
-    /// The name used in messages.
-    pub name: &'a str,
-    pub bytes: &'a [u8],
-}
 
 /// The result of an import.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -116,6 +122,18 @@ pub struct ImportError {
 pub enum ImportErrorKind {
     #[error("the file has {bytes} bytes; the limit is {MAX_FILE_BYTES}")]
     TooLarge { bytes: usize },
+    #[error("a cluster can have at most {limit} {plural}")]
+    TooMany { limit: usize, plural: &'static str },
+    #[error(transparent)]
+    NotText(#[from] wolfden_text::Damage),
+    #[error("this is a Wolfden configuration; use it with `cluster up` or `cluster apply`")]
+    OwnDocument,
+    #[error("this is {format}, which cannot be imported; {advice}")]
+    UnreadFormat { format: &'static str, advice: &'static str },
+    #[error(
+        "this describes another cluster than {file}: {evidence}; import each cluster by itself"
+    )]
+    OtherCluster { file: String, evidence: String },
     #[error(
         "this is not a registry export, a cluster log or cmdlet output. To export the whole \
          configuration, run 'reg export HKLM\\Cluster cluster.reg' on a cluster node"
@@ -135,21 +153,12 @@ pub enum ImportErrorKind {
     )]
     NoClusterKey,
     #[error("{0}; export it again with: | ConvertTo-Json -Depth 4")]
-    InvalidJson(serde_json::Error),
+    InvalidJson(String),
     #[error(
         "it contains no cluster object; run, for example: Get-ClusterGroup | ConvertTo-Json -Depth \
          4"
     )]
     NoClusterObject,
-}
-
-/// The format of an input file. Files are read in this order.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum SourceKind {
-    Registry,
-    CmdletJson,
-    CmdletText,
-    Log,
 }
 
 /// Which of the real cluster's text an import keeps.
@@ -181,45 +190,64 @@ pub fn read_as(
     privacy: Privacy,
     windows: Option<WindowsVersion>,
 ) -> Result<Imported, ImportError> {
+    let mut merged = MergedInput::default();
     let mut texts = Vec::new();
     for source in sources {
-        let error = |kind| ImportError { file: source.name.to_owned(), kind };
-        if source.bytes.len() > MAX_FILE_BYTES {
-            return Err(error(ImportErrorKind::TooLarge { bytes: source.bytes.len() }));
-        }
-        let text = encoding::decode(source.bytes);
-        let kind =
-            detect_kind(source.name, &text).ok_or_else(|| error(ImportErrorKind::UnknownFormat))?;
+        let decoded = source.decode(&mut merged.findings);
+        let (kind, text) =
+            decoded.map_err(|kind| ImportError { file: source.name.to_owned(), kind })?;
         texts.push((kind, source.name, text));
     }
     // The sort keeps the order of the files of one kind.
     texts.sort_by_key(|(kind, ..)| *kind);
 
-    let mut merged = MergedInput::default();
     let mut logs = Vec::new();
-    for (kind, name, text) in &texts {
+    for (index, (kind, name, text)) in texts.iter().enumerate() {
+        merged.file = index;
         let result = match kind {
-            SourceKind::Registry => registry_export::read(text, &mut merged),
-            SourceKind::CmdletJson => cmdlet_json::read(text, &mut merged),
-            SourceKind::CmdletText => cmdlet_text::read(text, &mut merged),
+            SourceKind::Registry => registry_export::read(name, text, &mut merged),
+            SourceKind::CmdletJson => cmdlet_json::read(name, text, &mut merged),
+            SourceKind::CmdletText => cmdlet_text::read(name, text, &mut merged),
             SourceKind::Log => {
-                logs.push((*name, text.as_str()));
+                logs.push(LogFile { index, name, text });
                 cluster_log_events::check_version(text)
             }
         };
         result.map_err(|kind| ImportError { file: (*name).to_owned(), kind })?;
     }
 
-    cmdlet_json::read_collected(&mut merged);
-    for (_, text) in &logs {
-        cluster_log_tables::read(text, &mut merged);
+    let files = Vec::from_iter(texts.iter().map(|(_, name, _)| *name));
+    let check_counts = |merged: &MergedInput| {
+        for (kind, limit, plural) in [
+            (Kind::Group, limits::GROUPS, "groups"),
+            (Kind::Resource, limits::RESOURCES, "resources"),
+        ] {
+            if merged.count(kind) > limit {
+                return Err(ImportError {
+                    file: files.join(", "),
+                    kind: ImportErrorKind::TooMany { limit, plural },
+                });
+            }
+        }
+        Ok(())
+    };
+
+    merged.index_registry();
+    cmdlet_json::read_collected(&mut merged, check_counts)?;
+    for log in &logs {
+        cluster_log_tables::read(log, &mut merged);
     }
 
-    windows_version::record(&mut merged, windows, logs.iter().map(|(_, text)| *text));
+    windows_version::record(&mut merged, windows, logs.iter().map(|log| log.text));
     merged.resolve_references();
     sanitize_names::sanitize_all(&mut merged.hive, &mut merged.findings);
-    let (mut history, mut warnings) = cluster_log_events::read(&logs, &mut merged).reconcile();
+    merged.index_names();
+    let (mut history, mut warnings) =
+        cluster_log_events::read(&logs, &mut merged).reconcile(&mut merged.findings);
+    same_cluster::check(&files, &merged.identities, &mut merged.findings)?;
+    check_counts(&merged)?;
     core_objects::identify(&mut merged);
+    merged.write_group_members();
 
     let mut document = hive_to_document(&merged.hive, true, &mut merged.findings);
     snapshot::apply(&mut document, &mut merged);
@@ -241,37 +269,4 @@ pub fn read_as(
     normalize::normalize(&mut imported.document, &mut imported.findings);
     imported.document.sort();
     Ok(imported)
-}
-
-fn detect_kind(file_name: &str, text: &str) -> Option<SourceKind> {
-    let start = text.trim_start();
-    if file_name.to_ascii_lowercase().ends_with(".toml") {
-        // A comment or a script in a configuration file may quote anything.
-        None
-    } else if start.starts_with("Windows Registry Editor") || start.starts_with("REGEDIT4") {
-        Some(SourceKind::Registry)
-    } else if is_json(start) {
-        Some(SourceKind::CmdletJson)
-    } else if cluster_log_events::is_log(text) {
-        Some(SourceKind::Log)
-    } else if cmdlet_text::is_cmdlet_text(text) {
-        Some(SourceKind::CmdletText)
-    } else {
-        None
-    }
-}
-
-/// Whether the text starts like JSON. TOML and log tables also start with a bracket, but no object
-/// follows it.
-fn is_json(start: &str) -> bool {
-    let inside = start.strip_prefix('[').map(str::trim_start);
-    start.starts_with('{') || inside.is_some_and(|inside| inside.starts_with(['{', ']']))
-}
-
-/// Whether a file can be read by [`read`]; false for a Wolfden document, and for everything else.
-#[must_use]
-pub fn is_foreign(source: Source<'_>) -> bool {
-    let text = encoding::decode(source.bytes);
-    // Under another name, a Wolfden document may pass for an import by a text that it quotes.
-    detect_kind(source.name, &text).is_some() && Document::parse(&text).is_err()
 }

@@ -4,7 +4,8 @@
 //! A log says less than a node's records, so this fills in five things, and leaves the rest
 //! unknown:
 //!
-//! 1. Before its first event, an object was in the state that this event leaves.
+//! 1. Before its first event, an object was in the state that this event leaves. But a resource whose
+//!    first event is its start after a move was online on the former owner.
 //! 2. A resource that goes offline in an orderly way is still wanted online only if its role moves
 //!    or fails at that time.
 //! 3. When a node loses quorum and no log shows that others went on without it, nothing is known of
@@ -131,11 +132,7 @@ fn detection_ms(imported: &Imported) -> u64 {
 /// logging after its removal may have been frozen until then.
 fn implies_silence(fact: &Fact) -> bool {
     use Membership::{CutOff, Isolated, Quarantined, Removed};
-    matches!(
-        fact,
-        Fact::Member { state: Removed | CutOff | Isolated | Quarantined, .. }
-            | Fact::Quorum { is_held: false }
-    )
+    matches!(fact, Fact::Member { state: Removed | CutOff | Isolated | Quarantined, .. })
 }
 
 impl LogLine {
@@ -245,14 +242,35 @@ impl<'a> Converter<'a> {
             listed(Kind::Group).map(|(role, on)| (role, Some(on))).collect();
 
         let mut role_states = BTreeMap::new();
+        // By role: the objects whose first event so far is a start, each with its time.
+        let mut starts: BTreeMap<&str, BTreeMap<(Kind, &str), u64>> = BTreeMap::new();
         // Backwards, so that the first event of each object is the one that stays.
         for event in self.events.iter().rev() {
-            if let Fact::State { kind, name, from, .. } = &event.fact {
-                let states =
-                    if *kind == Kind::Resource { &mut resources } else { &mut role_states };
+            if let Fact::State { kind, name, from, to } = &event.fact {
+                let (states, role) = match kind {
+                    Kind::Resource => (&mut resources, self.role_name(name)),
+                    _group => (&mut role_states, name.as_str()),
+                };
                 states.insert(name.as_str(), from.as_str());
+
+                let starts = starts.entry(role).or_default();
+                if api_state(from) != "Online"
+                    && matches!(api_state(to), "Online" | "OnlinePending")
+                {
+                    starts.insert((*kind, name), event.at.0);
+                } else {
+                    starts.remove(&(*kind, name.as_str()));
+                }
             } else if let Fact::Owner { group, from, .. } = &event.fact {
                 owners.insert(group, from.as_deref());
+                let started = starts.remove(group.as_str()).into_iter().flatten();
+                for ((kind, name), _) in
+                    started.filter(|(_, at)| from.is_some() && *at <= event.at.0 + OUTCOME_MS)
+                {
+                    let states =
+                        if kind == Kind::Resource { &mut resources } else { &mut role_states };
+                    states.insert(name, "Online");
+                }
             }
         }
 
@@ -266,17 +284,18 @@ impl<'a> Converter<'a> {
         let named_roles: BTreeSet<&str> =
             role_states.keys().chain(owners.keys()).copied().collect();
         // A role of which only the owner is known has a lane if it moves.
-        let moves = |role: &str| {
-            self.events
-                .iter()
-                .any(|event| matches!(&event.fact, Fact::Owner { group, .. } if group == role))
-        };
+        let moved: BTreeSet<&str> = (self.events.iter())
+            .filter_map(|event| {
+                matches!(event.fact, Fact::Owner { .. }).then(|| event.fact.object().1)?
+            })
+            .collect();
         // If the logs report states, a role without known resources is most likely empty.
         let has_states = self.events.iter().any(|event| matches!(event.fact, Fact::State { .. }));
-        let may_run = |role: &str| !has_states || self.role_of.values().any(|known| *known == role);
+        let with_resources: BTreeSet<&str> = self.role_of.values().copied().collect();
+        let may_run = |role: &str| !has_states || with_resources.contains(role);
         for role in named_roles.into_iter().filter(|role| !self.roles_with_states.contains(role)) {
             let state = role_states.get(role).copied();
-            if state.is_some() || (moves(role) && may_run(role)) {
+            if state.is_some() || (moved.contains(role) && may_run(role)) {
                 states.push((role, role, state));
             }
         }
@@ -523,6 +542,10 @@ impl<'a> Converter<'a> {
             )
         });
 
+        if self.events[index].move_type() == Some("Manual") && self.roles.contains_key(name) {
+            self.record(record::Fact::Command(record::Command::logged_move(name, to)));
+        }
+
         let Some(role) = self.roles.get_mut(name) else { return };
         role.owner = Some(to.to_owned());
         for resource in role.resources.iter_mut().filter(|resource| resource.is_wanted) {
@@ -644,16 +667,10 @@ impl<'a> Converter<'a> {
         // Rule 3: nothing is known of the other members.
         let others =
             self.membership.nodes.iter_mut().filter(|other| other.state == MemberState::Up);
-        let mut silent = Vec::new();
         for other in others.filter(|other| !self.without_quorum.contains(other.name.as_str())) {
             other.state = MemberState::Removed;
-            silent.push(other.name.clone());
+            self.unaccounted.insert(other.name.clone());
         }
-
-        for name in &silent {
-            self.record_silence(index, name);
-        }
-        self.unaccounted.extend(silent);
     }
 
     /// Records when a node was last heard from, given that the event at `index` reports it missing.
@@ -664,7 +681,8 @@ impl<'a> Converter<'a> {
                 &event.fact,
                 Fact::Member { node: joined, state: Membership::Up } if joined == node
             );
-            has_joined || event.node.as_deref() == Some(node)
+            let has_got_role = matches!(&event.fact, Fact::Owner { to, .. } if to == node);
+            has_joined || has_got_role || event.node.as_deref() == Some(node)
         };
 
         let recent = self.events[..index]

@@ -218,11 +218,11 @@ impl LogNames {
         self.spellings.get(&(kind, fold(&name))).cloned().unwrap_or(name)
     }
 
-    /// The name of a node, or else `node 2`.
+    /// The name of a node, or else `node-2`.
     pub(super) fn node(&self, node: &NodeRef) -> String {
         match node {
             NodeRef::Id(id) => {
-                self.node_ids.get(id).cloned().flatten().unwrap_or_else(|| format!("node {id}"))
+                self.node_ids.get(id).cloned().flatten().unwrap_or_else(|| format!("node-{id}"))
             }
             NodeRef::Name(name) => name.clone(),
         }

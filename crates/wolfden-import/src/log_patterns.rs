@@ -16,6 +16,8 @@
 //!
 //! Reference 10.3 says where the wordings were seen.
 
+use wolfden_api::lookalikes::is_curly_quote;
+
 use super::history::{Membership, Occurrence};
 use super::log_line::LineText;
 
@@ -238,6 +240,8 @@ struct Placeholder {
 enum Syntax {
     Text,
     TypeName,
+    /// A name between `<` and `>`. With another `<` in the line, its start is not certain.
+    Bracketed,
     HostName,
     Id,
     Ids,
@@ -267,6 +271,14 @@ impl Patterns {
         }
         let patterns = if line.component == "RES" { &self.libraries } else { &self.service };
         patterns.iter().find_map(|pattern| pattern.apply(text))
+    }
+
+    /// Whether a line that is not recognised was an event before it was edited or pasted.
+    pub(super) fn is_garbled(&self, text: &str) -> bool {
+        let has_curly_quotes = !text.is_ascii() && text.contains(is_curly_quote);
+        text.contains("TransitionToState(")
+            || (text.contains("[RCM] move of group ") && text.contains("is about to"))
+            || (has_curly_quotes && self.recognize(&text.replace(is_curly_quote, "'")).is_some())
     }
 }
 
@@ -301,7 +313,8 @@ impl Pattern {
                 "id" | "from_id" | "own_id" => Syntax::Id,
                 "joiners" | "downers" | "old_view" | "voters" => Syntax::Ids,
                 "from" | "to" => Syntax::State,
-                "type" => Syntax::TypeName,
+                "type" if followed_by.starts_with(" <") => Syntax::TypeName,
+                "resource" if followed_by.starts_with('>') => Syntax::Bracketed,
                 _ => Syntax::Text,
             };
             placeholders.push(Placeholder { name, syntax, followed_by });
@@ -346,6 +359,7 @@ impl Syntax {
         match self {
             Syntax::Text => text.len(),
             Syntax::TypeName => run(|ch| !matches!(ch, ':' | '<')),
+            Syntax::Bracketed => run(|ch| ch != '<'),
             Syntax::HostName => text
                 [..run(|ch| ch.is_alphanumeric() || matches!(ch, '-' | '_' | '.'))]
                 .trim_end_matches('.')

@@ -1,10 +1,11 @@
-//! One cluster registry merged from all inputs. Existing entries are not overwritten.
+//! One cluster registry merged from all inputs. Only cmdlets overwrite entries, and only those of
+//! earlier cmdlets.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use clusreg::{FileTime, Hive};
 use wolfden_api::codes::win32;
-use wolfden_api::names::find;
+use wolfden_api::names::fold;
 use wolfden_api::object::{folder, key_for_id};
 use wolfden_api::registry::{Batch, Value};
 use wolfden_api::rpc::Kind;
@@ -14,10 +15,23 @@ use wolfden_engine::state::model::dependency::Expression;
 
 use super::cmdlet_json::Object;
 use super::history::KnownState;
+use super::same_cluster::Identity;
+use super::shown_values::{Quoting, ShownValues};
 use super::snapshot::Snapshot;
 
 /// The type of a resource whose type no file gives.
 pub(super) const UNKNOWN_TYPE: &str = "Unknown";
+
+const NAMED_KINDS: [Kind; 8] = [
+    Kind::Node,
+    Kind::Group,
+    Kind::Resource,
+    Kind::ResourceType,
+    Kind::Network,
+    Kind::NetInterface,
+    Kind::GroupSet,
+    Kind::AffinityRule,
+];
 
 /// Everything that was read from the inputs so far.
 #[derive(Debug, Default)]
@@ -38,16 +52,29 @@ pub(super) struct MergedInput {
     /// Dependency expressions by resource name. Resolved in `resolve_references`, since a resource
     /// may be defined later.
     pub(super) expressions: Vec<(String, String)>,
-    /// The cmdlet output of all files, each object with the kind that its command asked for.
-    pub(super) cmdlet_objects: Vec<(Object, Option<Kind>)>,
+    /// The cmdlet output of all files: each object, the kind that its command asked for, and its file.
+    pub(super) cmdlet_objects: Vec<(Object, Option<Kind>, usize)>,
+    pub(super) shown: ShownValues,
+    /// The witness that Get-ClusterQuorum has shown last.
+    pub(super) shown_witness: Option<String>,
+    /// The index of the file that is being read.
+    pub(super) file: usize,
+    /// By the index of the file.
+    pub(super) identities: BTreeMap<usize, Identity>,
     /// The names of the columns and members that were not understood.
     pub(super) unread_columns: BTreeSet<String>,
     /// The id of each node that Get-ClusterNode lists, if the output has that column.
     pub(super) listed_node_ids: Vec<Option<String>>,
     /// The parent of each node and fault domain, by folded name.
     pub(super) fault_domain_parents: BTreeMap<String, String>,
-    /// Cache of ids by kind and folded name.
-    ids: BTreeMap<(Kind, String), String>,
+    /// By kind and folded name.
+    ids: BTreeMap<Kind, BTreeMap<String, String>>,
+    /// No node id up to this one is free.
+    last_node_id: u32,
+    /// The key of each resource's group. The groups' own lists are written once, at the end.
+    groups_by_resource: BTreeMap<Guid, String>,
+    /// The resources that no registry export has in a group, in the order in which they got one.
+    new_members: Vec<Guid>,
 }
 
 impl MergedInput {
@@ -57,6 +84,50 @@ impl MergedInput {
             return;
         }
         self.apply(&Batch::at("").create_key(key).set_value(name, value));
+    }
+
+    /// Sets a value that a cmdlet shows, unless a registry export or later output has it. `subject` names
+    /// it in a report.
+    pub(super) fn set_shown(
+        &mut self,
+        key: &str,
+        name: &str,
+        value: Value,
+        subject: &str,
+        quoting: Quoting,
+    ) {
+        let is_from_registry = self.hive.value(key, name).is_some() && !self.shown.has(subject);
+        if !is_from_registry && self.shown.is_latest(subject, &value.to_string(), quoting) {
+            self.apply(&Batch::at("").create_key(key).set_value(name, value));
+        }
+    }
+
+    /// What is known of the current file's cluster.
+    pub(super) fn identity(&mut self) -> &mut Identity {
+        self.identities.entry(self.file).or_default()
+    }
+
+    /// Learns the objects of the registry exports, which are written to the hive directly.
+    pub(super) fn index_registry(&mut self) {
+        self.index_names();
+        for group in wolfden_config::subkeys(&self.hive, "Groups") {
+            let members = group.value("Contains").and_then(Value::as_multi_sz).unwrap_or_default();
+            for id in members.iter().filter_map(|id| id.parse().ok()) {
+                self.groups_by_resource.entry(id).or_insert_with(|| group.path());
+            }
+        }
+    }
+
+    /// Makes every object in the hive known by its present name.
+    pub(super) fn index_names(&mut self) {
+        for kind in NAMED_KINDS {
+            let ids = ids_and_names(&self.hive, kind).into_iter().rev();
+            self.ids.entry(kind).or_default().extend(ids.map(|(id, name)| (fold(&name), id)));
+        }
+    }
+
+    pub(super) fn count(&self, kind: Kind) -> usize {
+        self.ids.get(&kind).map_or(0, BTreeMap::len)
     }
 
     /// Applies a batch; a failure is recorded as a finding.
@@ -80,7 +151,6 @@ impl MergedInput {
 
     /// The key of an object, found by name or else created with `id` or a new one.
     pub(super) fn ensure_object(&mut self, kind: Kind, id: Option<&str>, name: &str) -> String {
-        let cache_key = (kind, wolfden_api::names::fold(name));
         // An id of the wrong form for its kind is ignored.
         let is_id = |id: &&str| match kind {
             Kind::Node => id.parse::<u32>().is_ok(),
@@ -91,7 +161,7 @@ impl MergedInput {
         };
 
         // An earlier input may have named the object without its id.
-        let existing = self.ids.get(&cache_key).cloned().or_else(|| self.find_id(kind, name));
+        let existing = self.find_id(kind, name);
         let is_free =
             |id: &&str| self.hive.value(&key_for_id(kind, id), name_value(kind)).is_none();
         let valid_id = id.filter(is_id).map(|id| id.trim_matches(['{', '}'])).filter(is_free);
@@ -99,25 +169,25 @@ impl MergedInput {
             existing.or(valid_id.map(str::to_owned)).unwrap_or_else(|| self.new_id(kind, name));
 
         let key = key_for_id(kind, &id);
-        self.ids.insert(cache_key, id);
+        self.ids.entry(kind).or_default().insert(fold(name), id);
         self.set_if_absent(&key, name_value(kind), Value::sz(name));
         key
     }
 
     pub(super) fn has_object(&self, kind: Kind, name: &str) -> bool {
-        self.ids.contains_key(&(kind, wolfden_api::names::fold(name)))
-            || self.find_id(kind, name).is_some()
+        self.find_id(kind, name).is_some()
     }
 
     pub(super) fn find_id(&self, kind: Kind, name: &str) -> Option<String> {
-        find(ids_and_names(&self.hive, kind), name, |(_, key_name)| key_name).map(|(id, _)| id)
+        self.ids.get(&kind)?.get(&fold(name)).cloned()
     }
 
-    fn new_id(&self, kind: Kind, name: &str) -> String {
+    fn new_id(&mut self, kind: Kind, name: &str) -> String {
         match kind {
             Kind::Node => {
                 let is_taken = |id: &u32| self.hive.key(&key_for_id(Kind::Node, id)).is_some();
-                (1..).find(|id| !is_taken(id)).unwrap_or(1).to_string()
+                self.last_node_id = (self.last_node_id + 1..).find(|id| !is_taken(id)).unwrap_or(1);
+                self.last_node_id.to_string()
             }
             Kind::ResourceType | Kind::AffinityRule => name.to_owned(),
             Kind::Cluster
@@ -129,8 +199,22 @@ impl MergedInput {
         }
     }
 
-    /// Sets a value to the ids of the named objects, unless it exists or there are no names.
-    pub(super) fn set_id_list(&mut self, key: &str, value: &str, kind: Kind, names: &[String]) {
+    /// Like [`MergedInput::set_shown`], for the ids of the named objects.
+    pub(super) fn set_id_list(
+        &mut self,
+        key: &str,
+        value: &str,
+        kind: Kind,
+        names: &[String],
+        subject: &str,
+    ) {
+        let is_set = self.hive.value(key, value).is_some();
+        let is_from_registry = is_set && !self.shown.has(subject);
+        let shown = format!("{{{}}}", names.join(", "));
+        if is_from_registry || !self.shown.is_latest(subject, &shown, Quoting::Allowed) {
+            return;
+        }
+
         let mut ids = Vec::new();
         for name in names {
             let object = self.ensure_object(kind, None, name);
@@ -139,8 +223,8 @@ impl MergedInput {
                 ids.push(id);
             }
         }
-        if !ids.is_empty() {
-            self.set_if_absent(key, value, Value::multi_sz(ids));
+        if is_set || !ids.is_empty() {
+            self.apply(&Batch::at("").create_key(key).set_value(value, Value::multi_sz(ids)));
         }
     }
 
@@ -162,18 +246,39 @@ impl MergedInput {
 
     /// Adds a resource to a group, unless it is in one already. Both are given by their keys.
     pub(super) fn add_to_group(&mut self, group: &str, resource: &str) {
-        let id = resource.rsplit('\\').next().unwrap_or_default().to_owned();
-        let contains = |key: &clusreg::Key<'_>| {
-            let list = key.value("Contains").and_then(Value::as_multi_sz).unwrap_or_default();
-            list.iter().any(|member| member.parse::<Guid>() == id.parse::<Guid>())
-        };
-        if wolfden_config::subkeys(&self.hive, "Groups").any(|key| contains(&key)) {
-            return;
+        if self.group_of(resource).is_none() {
+            self.move_to_group(group, resource);
         }
+    }
 
-        let mut list = self.hive.multi_sz(group, "Contains").unwrap_or_default();
-        list.push(id);
-        self.apply(&Batch::at("").create_key(group).set_value("Contains", Value::multi_sz(list)));
+    /// Puts a resource, which no registry export has in a group, into this one.
+    pub(super) fn move_to_group(&mut self, group: &str, resource: &str) {
+        let Some(id) = id_in_key(resource) else { return };
+        if self.groups_by_resource.insert(id, group.to_owned()).is_none() {
+            self.new_members.push(id);
+        }
+    }
+
+    /// The key of the group of the resource with this key or id.
+    pub(super) fn group_of(&self, resource: &str) -> Option<&str> {
+        self.groups_by_resource.get(&id_in_key(resource)?).map(String::as_str)
+    }
+
+    /// Adds the new members to the lists of their groups.
+    pub(super) fn write_group_members(&mut self) {
+        let mut lists: BTreeMap<String, Vec<String>> = BTreeMap::new();
+        for id in std::mem::take(&mut self.new_members) {
+            let stored = |group: &String| self.hive.multi_sz(group, "Contains").unwrap_or_default();
+            lists
+                .entry(self.groups_by_resource[&id].clone())
+                .or_insert_with_key(stored)
+                .push(id.to_string());
+        }
+        for (group, list) in lists {
+            self.apply(
+                &Batch::at("").create_key(&group).set_value("Contains", Value::multi_sz(list)),
+            );
+        }
     }
 
     /// Resolves names in dependency expressions to ids, and the node ids of group owners to names.
@@ -192,7 +297,12 @@ impl MergedInput {
             }
         }
 
-        for (name, text) in self.expressions.clone() {
+        // Backwards, so that the expression that was shown last is the one that stays.
+        let mut resolved = BTreeSet::new();
+        for (name, text) in self.expressions.clone().into_iter().rev() {
+            if !resolved.insert(fold(&name)) {
+                continue;
+            }
             let by_name = |name: &str| {
                 let id = self.find_id(Kind::Resource, name).and_then(|id| id.parse::<Guid>().ok());
                 id.ok_or_else(|| {
@@ -224,6 +334,10 @@ impl MergedInput {
             }
         }
     }
+}
+
+fn id_in_key(key: &str) -> Option<Guid> {
+    key.rsplit('\\').next()?.parse().ok()
 }
 
 /// The id and the name of each object of a kind.

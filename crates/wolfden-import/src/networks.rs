@@ -6,14 +6,22 @@ use std::net::Ipv4Addr;
 
 use wolfden_api::built_in_types::Class;
 use wolfden_api::names::same;
-use wolfden_config::{Document, Findings, Network, Treatment, loopback_subnet};
-use wolfden_engine::state::Subnet;
+use wolfden_config::{Document, Findings, Network, Setting, Treatment, loopback_subnet};
+use wolfden_engine::state::properties::common::network::ROLE;
+use wolfden_engine::state::{Subnet, limits};
 
 pub(super) fn normalize(document: &mut Document, findings: &mut Findings) {
-    if document.networks.len() > usize::from(u8::MAX) {
-        let reason = format!("a cluster can have at most {}", u8::MAX);
-        findings.add(Treatment::LeftOut, "networks", reason);
-        document.networks.truncate(u8::MAX.into());
+    let limit = limits::NETWORKS as usize;
+    if document.networks.len() > limit {
+        // The networks that roles and nodes can use count most.
+        document.networks.sort_by_key(|network| match network.properties.get(ROLE) {
+            Some(Setting::Number(0)) => 2,
+            Some(Setting::Number(1)) => 1,
+            Some(_) | None => 0,
+        });
+        let names = Vec::from_iter(document.networks.drain(limit..).map(|network| network.name));
+        let reason = format!("a lab can have at most {limit}");
+        findings.add_for_all(Treatment::LeftOut, "the networks", &names, &reason);
     }
     connect_every_node(document);
     remove_unusable_addresses(document);
@@ -86,8 +94,13 @@ fn remove_unusable_subnets(document: &mut Document, findings: &mut Findings) {
             document.node_address(subnet, number, &node.name, position).is_none()
         });
 
-        if overlaps || is_too_small {
-            let reason = if overlaps { "it overlaps another subnet" } else { "it is too small" };
+        let reason = match subnet.prefix_length() {
+            _ if overlaps => Some("it overlaps another subnet"),
+            ..8 => Some("it is too large"),
+            8..=30 if !is_too_small => None,
+            _ => Some("it is too small"),
+        };
+        if let Some(reason) = reason {
             findings.add(Treatment::LeftOut, format!("the subnet of '{}'", network.name), reason);
             unusable.push(usize::from(number) - 1);
         } else {

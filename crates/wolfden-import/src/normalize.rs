@@ -11,8 +11,8 @@ use wolfden_api::built_in_types::PropertyTable;
 use wolfden_api::names::{find, fold, same};
 use wolfden_api::rpc::Kind;
 use wolfden_config::{
-    Document, Findings, Group, Node, Quorum, Resource, ResourceType, SIMULATED, Setting, Treatment,
-    derive_id, join_names, parse_expression,
+    CORE_GROUP_NAMES, CORE_GROUP_TYPES, Document, Findings, Group, Node, ProviderNames, Quorum,
+    Resource, ResourceType, SIMULATED, Setting, Treatment, derive_id, join_names,
 };
 use wolfden_engine::quorum::Model;
 use wolfden_engine::state::limits;
@@ -267,14 +267,20 @@ fn normalize_types(document: &mut Document, findings: &mut Findings) {
 
 /// Drops resource dependencies that are invalid, cross groups, or close a cycle.
 fn break_resource_cycles(group: &mut Group, findings: &mut Findings) {
+    let providers = ProviderNames::of(group);
+    let parsed = (0_u128..).zip(&group.resources).filter_map(|(number, item)| {
+        Some((Guid(number), providers.parse(item.depends_on.as_ref()?).ok()?))
+    });
+    let is_acyclic = dependency::first_refused(&Vec::from_iter(parsed)).is_none();
+
     let mut graph: VecMap<Guid, Expression> = VecMap::new();
     let names: Vec<String> = group.resources.iter().map(|item| item.name.clone()).collect();
-    // `parse_expression` uses a resource's index in its group as its id.
+    // A resource's index in its group is its id.
     let name = |id: Guid| usize::try_from(id.0).ok().and_then(|index| names.get(index)).cloned();
 
     for (number, index) in (0_u128..).zip(0..group.resources.len()) {
         let Some(text) = group.resources[index].depends_on.clone() else { continue };
-        let Ok(mut valid) = parse_expression(group, &text) else {
+        let Ok(mut valid) = providers.parse(&text) else {
             group.resources[index].depends_on = None;
             findings.add(
                 Treatment::LeftOut,
@@ -291,8 +297,9 @@ fn break_resource_cycles(group: &mut Group, findings: &mut Findings) {
             let reason = match name(provider) {
                 None => "the provider is not in its group",
                 Some(_)
-                    if dependency::check_dependency_graph(Guid(number), &single, &graph)
-                        .is_err() =>
+                    if !is_acyclic
+                        && dependency::check_dependency_graph(Guid(number), &single, &graph)
+                            .is_err() =>
                 {
                     "that would be a circular dependency"
                 }
@@ -387,6 +394,21 @@ fn normalize_quorum(document: &mut Document, findings: &mut Findings) {
         document.quorum =
             Some(Quorum { model: Model::NodeMajority.name().to_owned(), ..Quorum::default() });
         return;
+    }
+
+    if !document.groups.iter().any(Group::is_cluster_group) {
+        let mut taken = document.groups.iter().map(|group| fold(&group.name)).collect();
+        document.groups.push(Group {
+            name: unique_name(CORE_GROUP_NAMES[0], Kind::Group, &mut taken),
+            group_type: Some(CORE_GROUP_TYPES[0]),
+            properties: [(PERSISTENT_STATE.to_owned(), Setting::Number(1))].into(),
+            ..Group::default()
+        });
+    }
+    if let Some(former) = document.move_witness_to_core_group() {
+        let reason =
+            format!("the core group, which always has the witness; the files show '{former}'");
+        findings.add(Treatment::Guessed, format!("the group of '{name}'"), reason);
     }
 
     for group in &mut document.groups {

@@ -15,6 +15,7 @@ use std::mem::{Discriminant, discriminant};
 
 use wolfden_api::Time;
 use wolfden_api::rpc::Kind;
+use wolfden_config::{Findings, Treatment};
 
 use super::history::{Event, Fact, LogWarning, Membership, Occurrence};
 
@@ -55,7 +56,7 @@ pub(super) struct Report {
 
 impl NodeViews {
     /// The history and the lines that may explain it, both in order of time.
-    pub(super) fn reconcile(mut self) -> (Vec<Event>, Vec<LogWarning>) {
+    pub(super) fn reconcile(mut self, findings: &mut Findings) -> (Vec<Event>, Vec<LogWarning>) {
         self.reports.sort_by_key(|report| report.event.at);
         for times in self.activity.values_mut() {
             times.sort_unstable();
@@ -87,7 +88,11 @@ impl NodeViews {
         }
 
         let mut history = replay.history;
-        history.drain(..history.len().saturating_sub(MAX_EVENTS));
+        let dropped = history.drain(..history.len().saturating_sub(MAX_EVENTS)).count();
+        if dropped > 0 {
+            let reason = format!("only the newest {MAX_EVENTS} are kept");
+            findings.add(Treatment::LeftOut, format!("{dropped} events"), reason);
+        }
         warnings.sort_by_key(|warning| warning.at);
         warnings.dedup_by(|later, earlier| later.at == earlier.at && later.text == earlier.text);
         (history, warnings)
@@ -456,6 +461,14 @@ impl Replay {
             {
                 self.members.insert(node.clone(), Membership::Up);
             }
+        }
+
+        // An excerpt may begin after the removal that a move follows from.
+        if let Fact::Owner { from: Some(node), .. } = &event.fact
+            && event.move_type() == Some("NodeDown")
+            && !self.members.contains_key(node)
+        {
+            self.set_member(node.clone(), Membership::Removed, &event);
         }
 
         let is_change = match &mut event.fact {

@@ -1,5 +1,5 @@
-//! Names that Wolfden cannot accept: those with brackets (dependency syntax), and duplicates that
-//! differ only in case. They are changed in the registry, where all references to the object use
+//! Names that Wolfden cannot accept: those with brackets (dependency syntax), a node's that is no
+//! host name, and duplicates that differ only in case. They are changed in the registry, where all references to the object use
 //! its id.
 
 use std::collections::BTreeSet;
@@ -14,6 +14,8 @@ use wolfden_engine::state::{check_name, kind_label_and_code, limits};
 
 /// Characters reserved for a numeric suffix such as ` (2)`.
 const SUFFIX_CHARS: usize = 8;
+/// The longest name of a node.
+const HOST_NAME_CHARS: usize = 15;
 /// Replacement for a name that is empty after sanitizing.
 const FALLBACK_NAME: &str = "unnamed";
 
@@ -50,7 +52,10 @@ pub(super) fn sanitize_all(hive: &mut Hive, findings: &mut Findings) {
 /// A sanitized name that is not in `taken`, numbered if necessary. Adds it to `taken`.
 pub(super) fn unique_name(name: &str, kind: Kind, taken: &mut BTreeSet<String>) -> String {
     let sanitized = sanitize(name, kind);
-    let numbered = (2..).map(|number| format!("{sanitized} ({number})"));
+    let numbered = (2..).map(|number| match kind {
+        Kind::Node => shorten_host_name(format!("{sanitized}-{number}")),
+        _other => format!("{sanitized} ({number})"),
+    });
     let is_free = |name: &String| !taken.contains(&fold(name));
     let found = std::iter::once(sanitized.clone())
         .chain(numbered)
@@ -62,6 +67,9 @@ pub(super) fn unique_name(name: &str, kind: Kind, taken: &mut BTreeSet<String>) 
 
 /// The name itself if it is valid, or else one like it that is.
 pub(super) fn sanitize(name: &str, kind: Kind) -> String {
+    if kind == Kind::Node {
+        return host_name(name);
+    }
     if name.chars().count() + SUFFIX_CHARS <= limits::NAME_CHARS && check_name(kind, name).is_ok() {
         return name.to_owned();
     }
@@ -79,4 +87,27 @@ pub(super) fn sanitize(name: &str, kind: Kind) -> String {
         "" | "." | ".." => FALLBACK_NAME.to_owned(),
         sanitized => sanitized.to_owned(),
     }
+}
+
+/// A name that a Cluster service can have. Its domain is left out.
+fn host_name(name: &str) -> String {
+    let label = name.trim().split('.').next().unwrap_or_default();
+    let letters = label.chars().map(|ch| match ch {
+        '-' | '_' => ch.to_string(),
+        _ if ch.is_ascii_alphanumeric() => ch.to_string(),
+        _ if ch.is_ascii() => "-".to_owned(),
+        _ => format!("u{:x}", u32::from(ch.to_lowercase().next().unwrap_or(ch))),
+    });
+    let host = String::from_iter(letters);
+    let is_ambiguous = host.starts_with('-') || host.bytes().all(|byte| byte.is_ascii_digit());
+    let prefix = if is_ambiguous { "node-" } else { "" };
+    shorten_host_name(format!("{prefix}{host}"))
+}
+
+/// Leaves out the middle of an ASCII name, because names mostly differ at the end.
+fn shorten_host_name(mut name: String) -> String {
+    if name.len() > HOST_NAME_CHARS {
+        name.replace_range(HOST_NAME_CHARS / 2..name.len() - HOST_NAME_CHARS / 2, "-");
+    }
+    name
 }

@@ -15,6 +15,7 @@ use wolfden_engine::state::properties::common::group::PERSISTENT_STATE;
 
 use super::merge::{MergedInput, ids_and_names};
 use super::sanitize_names::sanitize;
+use super::shown_values::Quoting;
 
 /// The states that JSON gives as numbers.
 #[rustfmt::skip]
@@ -26,7 +27,8 @@ const STATE_NUMBERS: [(Kind, &[(&str, &str)]); 5] = [
     (Kind::NetInterface, &[("0", "Unavailable"), ("1", "Failed"), ("2", "Unreachable"), ("3", "Up")]),
 ];
 
-/// What the `State` and `OwnerNode` columns show. The first value for an object counts.
+/// What the `State` and `OwnerNode` columns show. The first value for an object counts, unless a
+/// cmdlet shows a later one.
 #[derive(Debug, Default)]
 pub(super) struct Snapshot {
     states: BTreeMap<(Kind, String), String>,
@@ -37,13 +39,9 @@ pub(super) struct Snapshot {
 impl Snapshot {
     pub(super) fn note_state(&mut self, kind: Kind, name: &str, state: Option<&str>) {
         let Some(state) = state else { return };
-        let word = STATE_NUMBERS
-            .iter()
-            .filter(|(candidate, _)| *candidate == kind)
-            .flat_map(|(_, states)| states.iter().copied())
-            .find(|(number, word)| *number == state || same(word, state))
-            .map_or(state, |(_, word)| word);
-        self.states.entry(map_key(kind, name)).or_insert_with(|| word.to_owned());
+        self.states
+            .entry(map_key(kind, name))
+            .or_insert_with(|| state_word(kind, state).to_owned());
     }
 
     pub(super) fn note_owner(&mut self, group: &str, node: Option<&str>) {
@@ -56,6 +54,50 @@ impl Snapshot {
     fn state(&self, kind: Kind, name: &str) -> Option<&str> {
         self.states.get(&map_key(kind, name)).map(String::as_str)
     }
+}
+
+impl MergedInput {
+    /// Notes a state that a cmdlet shows.
+    pub(super) fn show_state(&mut self, kind: Kind, name: &str, state: Option<&str>) {
+        let Some(state) = state.map(|state| state_word(kind, state)) else { return };
+        let subject = format!("the state of {} '{name}'", kind_label_and_code(kind).0);
+        if self.shown.is_latest(&subject, state, Quoting::Allowed) {
+            self.snapshot.states.insert(map_key(kind, name), state.to_owned());
+        }
+    }
+
+    /// Notes an owner that a cmdlet shows.
+    pub(super) fn show_owner(&mut self, group: &str, node: Option<&str>) {
+        let Some(node) = node else { return };
+        if self.shown.is_latest(&format!("the owner of '{group}'"), node, Quoting::Allowed) {
+            self.snapshot.owners.insert(map_key(Kind::Group, group), sanitize(node, Kind::Node));
+        }
+    }
+}
+
+/// Whether a cell has the state of some kind of object, or the start of one. Cmdlets print these words
+/// in every language.
+pub(super) fn is_state(cell: &str) -> bool {
+    const UNNUMBERED: [&str; 6] =
+        ["Draining", "Inherited", "Initializing", "Isolated", "Quarantined", "Unknown"];
+    let mut numbered = STATE_NUMBERS
+        .iter()
+        .flat_map(|(_, states)| *states)
+        .flat_map(|(number, word)| [number, word]);
+    // A volume may be `Online(Redirected)`.
+    let word = cell.split('(').next().unwrap_or_default().trim_end();
+    numbered.any(|state| same(state, word))
+        || UNNUMBERED.iter().any(|state| same(state, word))
+        || (cell.ends_with("...") || cell.ends_with('…')) && !cell.contains(' ')
+}
+
+fn state_word(kind: Kind, state: &str) -> &str {
+    STATE_NUMBERS
+        .iter()
+        .filter(|(candidate, _)| *candidate == kind)
+        .flat_map(|(_, states)| states.iter().copied())
+        .find(|(number, word)| *number == state || same(word, state))
+        .map_or(state, |(_, word)| word)
 }
 
 /// Writes the states and owners into the document, and reports those that it cannot express.
@@ -75,7 +117,9 @@ fn set_owners(document: &mut Document, merged: &mut MergedInput) {
     let mut unplaced = Vec::new();
     for group in &mut document.groups {
         if let Some(owner) = merged.snapshot.owners.get(&map_key(Kind::Group, &group.name)) {
-            let node = nodes.iter().find(|(id, name)| id == owner || same(name, owner));
+            let node = nodes
+                .iter()
+                .find(|(id, name)| sanitize(id, Kind::Node) == *owner || same(name, owner));
             group.owner = node.map(|(_, name)| name.clone());
         }
         if group.owner.is_none() && !group.resources.is_empty() {
@@ -119,11 +163,10 @@ fn set_resource_states(group: &mut Group, snapshot: &Snapshot) {
 /// Derives `PersistentState` from the state of each group that lacks the property, or else from the
 /// group's resources.
 fn set_group_states(document: &mut Document, merged: &mut MergedInput) {
-    let ids = ids_and_names(&merged.hive, Kind::Group);
     let mut assumed = Vec::new();
     for group in &mut document.groups {
         // The document omits the value 0, so only the registry shows whether a file has given it.
-        let Some((id, _)) = ids.iter().find(|(_, name)| *name == group.name) else { continue };
+        let Some(id) = merged.find_id(Kind::Group, &group.name) else { continue };
         if merged.hive.value(&key_for_id(Kind::Group, id), PERSISTENT_STATE).is_some() {
             continue;
         }

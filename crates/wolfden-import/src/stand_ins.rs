@@ -7,7 +7,7 @@
 
 use wolfden_api::built_in_types::{self, Class, STAND_IN_SUFFIX};
 use wolfden_api::names::{fold, same};
-use wolfden_config::{Document, Resource, ResourceType, SIMULATED};
+use wolfden_config::{Document, Group, Resource, ResourceType, SIMULATED};
 
 use super::hostable_resources::hostable_resources;
 
@@ -23,13 +23,17 @@ pub fn use_stand_ins(document: &mut Document) {
     for group in &mut document.groups {
         let hostable = hostable_resources(group);
         let is_core = group.is_cluster_group();
+        let with_address = names_with_address(group);
         for resource in &mut group.resources {
             let Some(declared) = imported.iter().find(|item| same(&item.name, &resource.type_name))
             else {
                 continue;
             };
             let class = resource.class();
-            let is_cluster_name = is_core && (class == Class::Address || class.is_name());
+            let is_cluster_name = is_core
+                && (is_usable_address(resource)
+                    || class == Class::DistributedName
+                    || with_address.contains(&resource.name));
             if is_cluster_name
                 || class.witness().is_some()
                 || hostable.contains(&fold(&resource.name))
@@ -47,6 +51,23 @@ pub fn use_stand_ins(document: &mut Document) {
     }
     document.resource_types.extend(stand_ins);
     document.sort();
+}
+
+/// A lab leases an IPv4 address to a resource that has none.
+fn is_usable_address(resource: &Resource) -> bool {
+    same(&resource.type_name, built_in_types::IP_ADDRESS)
+        || (same(&resource.type_name, built_in_types::IPV6_ADDRESS)
+            && resource.text("Address").is_some())
+}
+
+/// The network names of the core group that depend on an address. The files may not show one.
+fn names_with_address(group: &Group) -> Vec<String> {
+    let names = group
+        .resources
+        .iter()
+        .filter(|item| group.is_cluster_group() && item.class() == Class::Name);
+    let served = names.filter(|name| group.providers_of(name).into_iter().any(is_usable_address));
+    served.map(|name| name.name.clone()).collect()
 }
 
 /// Removes the private properties that only Windows has, and those that name the real disk.

@@ -72,7 +72,7 @@ BROOK            Quorum Ledger          NodeAndDiskMajority
 ";
 
 /// Default tables without their commands, from a German cluster.
-const TABLES: &str = "
+pub(crate) const TABLES: &str = "
 Name State Type
 ---- ----- ----
 east Up    Node

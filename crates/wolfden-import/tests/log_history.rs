@@ -5,8 +5,10 @@ use serde_json::Value as Json;
 use wolfden_config::{Treatment, build_cluster};
 use wolfden_engine::{Change, Subject};
 use wolfden_history::NodeStatus;
-use wolfden_import::{Fact, ImportErrorKind, Imported, Membership, Source, log_history, read};
+use wolfden_import::{Fact, ImportErrorKind, Imported, Membership, Source, log_history};
 use wolfden_sim::scenario::{self, log_entry::EntryKind};
+
+use crate::read;
 
 /// A log whose lines begin with their seconds. `node`: the name and id in its head, if it has one.
 pub(crate) fn log(node: Option<(&str, u32)>, lines: &[&str]) -> String {
@@ -108,12 +110,12 @@ fn one_log_of_a_split_is_believed_only_if_its_node_kept_quorum() {
     let loser = import(&[&log(Some(("alpha", 1)), &LOSER)], false);
     assert_eq!(
         events(&loser),
-        ["alpha: node 2 Unreachable", "alpha: quorum Lost", "alpha: alpha Down"]
+        ["alpha: node-2 Unreachable", "alpha: quorum Lost", "alpha: alpha Down"]
     );
     let winner = import(&[&log(Some(("beta", 2)), &WINNER)], false);
     assert_eq!(
         winner.history[0].fact,
-        Fact::Member { node: "node 1".into(), state: Membership::Removed }
+        Fact::Member { node: "node-1".into(), state: Membership::Removed }
     );
 }
 
@@ -183,7 +185,7 @@ fn lines_that_an_investigation_turns_on_are_events() {
         ("ERR   Clustered role 'Sql' has exceeded its failover threshold.", "?: Sql FailoverRefused"),
         ("ERR   The Cluster service failed to bring clustered role 'Sql' completely online or \
             offline.", "?: Sql NotCompletelyOnline"),
-        ("INFO  [NODE] Node 1: New join with n2: stage: 'Join Succeeded'", "node 1: node 2 Up"),
+        ("INFO  [NODE] Node 1: New join with n2: stage: 'Join Succeeded'", "node-1: node-2 Up"),
         ("WARN  [NETWORK] Lost connection to node beta", "?: beta ConnectionLost"),
         ("ERR   Cluster node 'beta' was removed from the active failover cluster membership.", "?: beta Down"),
         ("INFO  [CORE] Graceful shutdown reported by node beta, reason ServiceStopReason::Reboot", "?: beta Down"),
@@ -192,13 +194,13 @@ fn lines_that_an_investigation_turns_on_are_events() {
         ("WARN  [RHS] Cluster service has terminated.", "?: service Ended"),
         ("INFO  [CS] Service Stopping...", "?: service Stopping"),
         ("WARN  FatalError: join/form timeout (status = 258)", "?: service NotFormed"),
-        ("WARN  [QUORUM] Node 1: Lost quorum (1)", "node 1: quorum Lost"),
+        ("WARN  [QUORUM] Node 1: Lost quorum (1)", "node-1: quorum Lost"),
         ("DBG   The Cluster service is shutting down because quorum was lost.", "?: quorum Lost"),
         ("INFO  [RCM] regained quorum, restarting group distribution", "?: quorum Kept"),
-        ("INFO  [QUORUM] Node 1: quorum resource owner 2 died", "node 1: node 2 Down"),
+        ("INFO  [QUORUM] Node 1: quorum resource owner 2 died", "node-1: node-2 Down"),
         ("INFO  [RCM] Issuing Arbitrate(Vote) to RHS.", "?: Vote ArbitrationStarted"),
-        ("INFO  [QUORUM] Node 1: stopping death timer", "node 1: quorum Kept"),
-        ("INFO  [QUORUM] <QuorumConfig tag='1:1:2' set='(0 1 2)' weights='(0 1)'/>", "?: votes witness, node 1"),
+        ("INFO  [QUORUM] Node 1: stopping death timer", "node-1: quorum Kept"),
+        ("INFO  [QUORUM] <QuorumConfig tag='1:1:2' set='(0 1 2)' weights='(0 1)'/>", "?: votes witness, node-1"),
     ];
     for (line, expected) in cases {
         let imported = import(&[&log(None, &[&format!("00.000 {line}")])], false);
@@ -255,7 +257,7 @@ fn ids_get_their_names_from_file_names_and_from_other_lines() {
     let source = Source { name: "logs/alpha.corp.example_Cluster.log", bytes: text.as_bytes() };
     let imported = read(&[source], false).expect("a log");
     assert_eq!(events(&imported), ["alpha: gamma Down"]);
-    assert_eq!(node_names(&imported), ["alpha", "node 2", "gamma"]);
+    assert_eq!(node_names(&imported), ["alpha", "node-2", "gamma"]);
 }
 
 #[test]

@@ -4,7 +4,9 @@ use expect_test::{expect, expect_file};
 use proptest::prelude::*;
 use wolfden_config::{Format, build_cluster};
 use wolfden_history::{IncidentKind, NodeStatus, QuorumStatus, RoleStatus};
-use wolfden_import::{Event, Fact, Imported, Source, log_history, read};
+use wolfden_import::{Event, Fact, Imported, Source, log_history};
+
+use crate::read;
 
 const LOG: &str = include_str!("exports/cluster.log");
 const CMDLETS: &str = include_str!("exports/resources.json");
@@ -76,7 +78,8 @@ fn log_yields_objects_and_history() {
     "##]]
     .assert_eq(&imported.document.to_text(Format::Toml));
     expect![[r#"
-        LeftOut   lines of the log's tables: their values do not match the columns of their table: 3f1c8a52-8f0e-4a55-9d35-3f0d2b1f7a03,Far
+        LeftOut   line 15 of farm1_cluster.log: the values do not match the columns of their table
+        LeftOut   3 routine lines of farm1_cluster.log: the importer finds no event there
         Guessed   the quorum: node majority without a witness; add Get-ClusterQuorum
         LeftOut   values of possibleOwners: the importer does not read these columns
         Guessed   the networks: all nodes share the same subnets; add Get-ClusterNetworkInterface

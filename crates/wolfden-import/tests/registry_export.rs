@@ -7,8 +7,10 @@ use proptest::prelude::*;
 use wolfden_analysis::sweep;
 use wolfden_config::{Document, Format, Treatment, build_cluster, plan};
 use wolfden_engine::state::ResourceState;
-use wolfden_import::{Imported, Privacy, Source, read, read_as};
+use wolfden_import::{Imported, Privacy, Source};
 use wolfden_view::states::GroupState;
+
+use crate::{read, read_as};
 
 const RETAIL: &str = include_str!("../../../examples/exports/retail.reg");
 const HEADER: &str = "Windows Registry Editor Version 5.00\r\n\r\n";
@@ -81,15 +83,8 @@ fn a_registry_export_becomes_a_cluster() {
 }
 
 #[test]
-fn export_is_read_as_utf16_and_under_another_hive_name() {
+fn export_is_read_under_another_hive_name() {
     let expected = import(&[RETAIL], false).document;
-    let utf16: Vec<u8> =
-        RETAIL.replace('\n', "\r\n").encode_utf16().flat_map(u16::to_le_bytes).collect();
-    let with_bom = [&[0xFF, 0xFE], utf16.as_slice()].concat();
-    for bytes in [utf16, with_bom] {
-        let imported = read(&[Source { name: "x", bytes: &bytes }], false).expect("UTF-16");
-        assert_eq!(imported.document, expected);
-    }
     let loaded = RETAIL.replace("HKEY_LOCAL_MACHINE\\Cluster", "HKEY_LOCAL_MACHINE\\TmpClus");
     let others = "[HKEY_LOCAL_MACHINE\\SOFTWARE\\Cluster]\n\"Name\"=\"x\"\n\n[HKEY_LOCAL_MACHINE\\Other\\Groups]\n";
     let imported = import(&[&format!("{loaded}\n{others}")], false);
@@ -151,7 +146,7 @@ fn program_that_loses_private_text_is_simulated_unless_the_text_is_kept() {
     for (privacy, is_kept) in [(Privacy::HarmlessOnly, false), (Privacy::KeepText, true)] {
         let source = Source { name: "a file", bytes: text.as_bytes() };
         let Imported { mut document, findings, .. } =
-            read_as(&[source], privacy, None).expect("a good export");
+            read_as(&[source], privacy).expect("a good export");
         assert_eq!(document.to_text(Format::Toml).contains("hunter2"), is_kept);
         assert_eq!(findings.to_string().contains("Login: not kept"), !is_kept);
 
@@ -280,7 +275,7 @@ fn unrecognized_input_is_refused_with_advice() {
         x.reg: it contains no cluster keys; on a cluster node, run: reg export HKLM\Cluster cluster.reg
         x.reg: it contains no cluster object; run, for example: Get-ClusterGroup | ConvertTo-Json -Depth 4
         x.reg: EOF while parsing an object at line 1 column 11; export it again with: | ConvertTo-Json -Depth 4
-        x.reg: this is not a registry export, a cluster log or cmdlet output. To export the whole configuration, run 'reg export HKLM\Cluster cluster.reg' on a cluster node
+        x.reg: this is a Wolfden configuration; use it with `cluster up` or `cluster apply`
         x.reg: it contains no cluster object; run, for example: Get-ClusterGroup | ConvertTo-Json -Depth 4
     "#]].assert_eq(&output);
 }

@@ -3,7 +3,9 @@
 use wolfden_analysis::sweep;
 use wolfden_config::{Document, build_cluster, export};
 use wolfden_engine::state::{ClusterState, GroupState, HeartbeatSpan, ResourceState};
-use wolfden_import::{Imported, Source, read};
+use wolfden_import::{Imported, Source};
+
+use crate::read;
 
 const AVAILABILITY_GROUP: &str = include_str!("../../../examples/exports/availability-group.reg");
 

@@ -9,16 +9,16 @@ use std::io::{self, Read, Write};
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
-use wolfden_api::WindowsVersion;
 use wolfden_api::built_in_types::is_built_in_library;
 use wolfden_api::names::same;
 use wolfden_api::property_text::{self, COMMAND_LINE};
 use wolfden_api::rpc::Kind;
+use wolfden_api::{WindowsVersion, lookalikes};
 use wolfden_config::{
-    Document, Format, NewCluster, ParseError, Problem, ProblemSubject, Reference, Resource,
-    ResourceType,
+    Document, Findings, Format, NewCluster, ParseError, Problem, ProblemSubject, Reference,
+    Resource, ResourceType, Treatment,
 };
-use wolfden_import::{Privacy, Source};
+use wolfden_import::{Imported, Origin, Privacy, Source};
 
 /// The name of a project's configuration file.
 pub const PROJECT_FILE: &str = "cluster.toml";
@@ -37,6 +37,8 @@ pub struct ClusterFile {
     path: PathBuf,
     /// Empty if the file is foreign.
     text: String,
+    /// Those of the import, if the file is foreign.
+    findings: Findings,
 }
 
 /// Why a file cannot be used. Each message begins with the file's path.
@@ -55,24 +57,59 @@ impl ClusterFile {
     /// # Errors
     /// The file cannot be read or parsed.
     pub fn read(path: &Path, windows: Option<WindowsVersion>) -> Result<ClusterFile, FileError> {
-        let unreadable = |reason: &dyn std::fmt::Display| FileError::Unreadable {
-            path: path.to_owned(),
-            reason: reason.to_string(),
-        };
-        let bytes = std::fs::read(path).map_err(|error| unreadable(&error))?;
-        let source = Source { name: &path.display().to_string(), bytes: &bytes };
-        let is_foreign = wolfden_import::is_foreign(source);
-        let mut text = String::new();
-        let mut document = if is_foreign {
-            wolfden_import::read_as(&[source], Privacy::KeepText, windows)
-                .map_err(|error| unreadable(&error))?
-                .document
+        let bytes = wolfden_text::read_bytes(path, |head| ClusterFile::size_limit(path, head));
+        ClusterFile::from_bytes(path, &bytes.map_err(|error| unreadable(path, &error))?, windows)
+    }
+
+    /// Like [`ClusterFile::read`], for a file that had these bytes.
+    ///
+    /// # Errors
+    /// The file cannot be parsed.
+    pub fn from_bytes(
+        path: &Path,
+        bytes: &[u8],
+        windows: Option<WindowsVersion>,
+    ) -> Result<ClusterFile, FileError> {
+        let source = Source { name: &path.display().to_string(), bytes };
+        let mut file = if source.origin() == Origin::Windows {
+            let Imported { document, findings, .. } =
+                wolfden_import::read_as(&[source], Privacy::KeepText, windows)
+                    .map_err(|error| unreadable(path, &error.kind))?;
+            ClusterFile {
+                document,
+                is_foreign: true,
+                path: path.to_owned(),
+                text: String::new(),
+                findings,
+            }
         } else {
-            text = String::from_utf8(bytes).map_err(|_| unreadable(&"this is not UTF-8 text"))?;
-            Document::parse(&text).map_err(|error| unreadable(&error))?
+            let text = wolfden_text::decode(bytes).map_err(|error| unreadable(path, &error))?;
+            ClusterFile::parse(path, text).map_err(|error| unreadable(path, &error))?
         };
-        document.cluster.windows = windows.or(document.cluster.windows);
-        Ok(ClusterFile { document, is_foreign, path: path.to_owned(), text })
+        file.document.cluster.windows = windows.or(file.document.cluster.windows);
+        Ok(file)
+    }
+
+    /// Whether a file's name ends in `.toml` or `.json`, in any case.
+    #[must_use]
+    pub fn has_own_extension(path: &Path) -> bool {
+        let extension = path.extension().unwrap_or_default();
+        extension.eq_ignore_ascii_case("toml") || extension.eq_ignore_ascii_case("json")
+    }
+
+    /// Whether the name or the first bytes of a file show that it is meant to be a cluster file.
+    #[must_use]
+    pub fn is_recognised(path: &Path, head: &[u8]) -> bool {
+        ClusterFile::has_own_extension(path) || origin(path, head) != Origin::Unknown
+    }
+
+    /// The most bytes that a file may have if it begins with these.
+    #[must_use]
+    pub fn size_limit(path: &Path, head: &[u8]) -> usize {
+        match origin(path, head) {
+            Origin::Windows => wolfden_import::MAX_FILE_BYTES,
+            Origin::Wolfden | Origin::Unknown => wolfden_config::MAX_DOCUMENT_BYTES,
+        }
     }
 
     /// A configuration file that had this text.
@@ -81,7 +118,8 @@ impl ClusterFile {
     /// The text cannot be parsed.
     pub fn parse(path: &Path, text: String) -> Result<ClusterFile, ParseError> {
         let document = Document::parse(&text)?;
-        Ok(ClusterFile { document, is_foreign: false, path: path.to_owned(), text })
+        let findings = Findings::default();
+        Ok(ClusterFile { document, is_foreign: false, path: path.to_owned(), text, findings })
     }
 
     /// The file's absolute path. Links are resolved in its folder, but the file itself may be one.
@@ -225,12 +263,14 @@ impl ClusterFile {
 
     /// A line for each likely mistake that leaves the file valid: a disk or an address that is used
     /// without a dependency, a preferred site without nodes, and an argument that names a file of
-    /// the project in a way that no node can follow. Every tool that reads the file prints them.
+    /// the project in a way that no node can follow. For a foreign file, the lines say what its
+    /// import has left out. Every tool that reads the file prints them.
     #[must_use]
     pub fn warnings(&self) -> Vec<String> {
-        let Some(folder) = folder_of(&self.path).filter(|_| !self.is_foreign) else {
-            return Vec::new();
-        };
+        if self.is_foreign {
+            return self.import_warnings();
+        }
+        let Some(folder) = folder_of(&self.path) else { return Vec::new() };
         let (document, _) = self.with_absolute_paths();
 
         let mut problems = document.missing_dependencies();
@@ -262,28 +302,58 @@ impl ClusterFile {
                 problems.push(Problem::of(Kind::Resource, &resource.name, reason).at(COMMAND_LINE));
             }
         }
-        problems.iter().map(|problem| format!("warning: {}", self.describe(problem))).collect()
+        first_lines(&problems, |problem| format!("warning: {}", self.describe(problem)))
+    }
+
+    fn import_warnings(&self) -> Vec<String> {
+        let path = self.path.display();
+        let left_out = Vec::from_iter(self.findings.with_treatment(Treatment::LeftOut));
+        let mut lines = first_lines(&left_out, |finding| {
+            format!("warning: {path}: left out {}: {}", finding.subject, finding.reason)
+        });
+        if self.findings.with_treatment(Treatment::Guessed).next().is_some() {
+            let command =
+                format!("cluster import {} --output FILE", wolfden_api::shell::quote(&path));
+            lines.push(format!("note: the import has made guesses; `{command}` lists them"));
+        }
+        lines
     }
 
     fn describe(&self, problem: &Problem) -> String {
+        // The object's own name may have a dash on purpose.
+        let subject = problem.subject.to_string();
+        let suspects: String = problem.reason.chars().filter(|c| !subject.contains(*c)).collect();
+        let text = lookalikes::append(problem, lookalikes::advice(&suspects));
+
         let path = self.path.display();
         match problem.line(&self.text) {
-            Some(line) => format!("{path}:{line}: {problem}"),
-            None => format!("{path}: {problem}"),
+            Some(line) => format!("{path}:{line}: {text}"),
+            None => format!("{path}: {text}"),
         }
     }
 
     /// An error that lists the problems with their lines.
     #[must_use]
     pub fn error(&self, problems: &[Problem]) -> FileError {
-        let describe = |problem| self.describe(problem);
-        let mut lines: Vec<String> =
-            problems.iter().take(MAX_LISTED_PROBLEMS).map(describe).collect();
-        if problems.len() > MAX_LISTED_PROBLEMS {
-            lines.push(format!("... and {} more", problems.len() - MAX_LISTED_PROBLEMS));
-        }
-        FileError::Invalid(lines.join("\n"))
+        FileError::Invalid(first_lines(problems, |problem| self.describe(problem)).join("\n"))
     }
+}
+
+fn origin(path: &Path, head: &[u8]) -> Origin {
+    Source { name: &path.display().to_string(), bytes: head }.origin()
+}
+
+fn unreadable(path: &Path, reason: &dyn std::fmt::Display) -> FileError {
+    FileError::Unreadable { path: path.to_owned(), reason: reason.to_string() }
+}
+
+/// A line for each of the first items, and one that counts the rest.
+fn first_lines<T>(items: &[T], describe: impl Fn(&T) -> String) -> Vec<String> {
+    let mut lines: Vec<String> = items.iter().take(MAX_LISTED_PROBLEMS).map(describe).collect();
+    if items.len() > MAX_LISTED_PROBLEMS {
+        lines.push(format!("... and {} more", items.len() - MAX_LISTED_PROBLEMS));
+    }
+    lines
 }
 
 /// Writes the `files` of a `[lab]` table as executable scripts, into the `shared` folder below a

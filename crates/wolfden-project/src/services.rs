@@ -2,6 +2,8 @@
 
 use std::path::{Path, PathBuf};
 
+use wolfden_api::shell;
+
 /// Replaces each word of a shell command that begins with `./` or `../` and names a file of the
 /// project, also after an option's `=`.
 #[must_use]
@@ -11,7 +13,7 @@ pub fn with_absolute_paths(line: &str, project: &Path) -> String {
         let (relative, space) = relative.split_at(relative.trim_end().len());
         let path: PathBuf = project.join(relative).components().collect();
         let is_file = (relative.starts_with("./") || relative.starts_with("../")) && path.exists();
-        let quoted = shlex::try_quote(path.to_str().filter(|_| is_file)?).ok()?;
+        let quoted = shell::quote(path.to_str().filter(|_| is_file)?);
         Some(format!("{prefix}{quoted}{space}"))
     };
     let words = line.split_inclusive(char::is_whitespace);

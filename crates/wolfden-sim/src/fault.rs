@@ -346,6 +346,16 @@ impl Fault {
     }
 }
 
+impl Fault {
+    /// Its scenario line as arguments in a shell, as after `cluster lab`.
+    #[must_use]
+    pub fn shell_words(&self) -> String {
+        wolfden_api::shell::join(
+            crate::scenario::split_words(&self.to_string()).unwrap_or_default(),
+        )
+    }
+}
+
 impl fmt::Display for Fault {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let verb = |cut: &bool| if *cut { "cut" } else { "restore" };

@@ -11,6 +11,7 @@ use std::time::Duration;
 use wolfden_api::{Millis, Operation};
 use wolfden_sim::arbitration::{self, CallFault};
 use wolfden_sim::rng::Rng;
+use wolfden_sim::scenario::quote_name;
 use wolfden_sim::scenario::script::{Action, Condition, Moment, StepKind};
 use wolfden_sim::scenario::{Runner, SimError, parse_line};
 
@@ -210,15 +211,15 @@ impl Storm<'_> {
             }
             (8, _) if has_disks => format!("cut storage of {node}"),
             (10..=11, Some((_, group))) => format!("move {group:?} to {other}"),
-            (12, Some((resource, _))) => format!("kill monitor of {}", quoted(&resource)),
+            (12, Some((resource, _))) => format!("kill monitor of {}", quote_name(&resource)),
             (13, Some((resource, _))) => {
                 let entry = self.pick(&["Online", "Offline", "IsAlive"].map(str::to_owned));
                 // Win32 error 31 is ERROR_GEN_FAILURE.
-                format!("fault {} {entry} fail 31 once", quoted(&resource))
+                format!("fault {} {entry} fail 31 once", quote_name(&resource))
             }
-            (14, Some((resource, _))) => format!("fail {} on request", quoted(&resource)),
+            (14, Some((resource, _))) => format!("fail {} on request", quote_name(&resource)),
             (15, Some((resource, group))) => {
-                let resource = quoted(&resource);
+                let resource = quote_name(&resource);
                 return vec![format!("offline {resource} force"), format!("online {group:?}")];
             }
             (16, Some((_, group))) => format!("offline {group:?}"),
@@ -250,7 +251,7 @@ impl Storm<'_> {
             self.run_line(&format!("after {}ms", 4 * MAX_LONG_PAUSE_MS))?;
         }
         for (resource, _) in self.targets.clone() {
-            self.run_line(&format!("{} works", quoted(&resource)))?;
+            self.run_line(&format!("{} works", quote_name(&resource)))?;
         }
 
         // Twice: a node that was draining stops only when the others are back.
@@ -363,9 +364,4 @@ impl Drop for Storm<'_> {
             );
         }
     }
-}
-
-/// A name in the quotation marks of the scenario language, in which a backslash is no escape.
-fn quoted(name: &str) -> String {
-    format!("\"{}\"", name.replace('"', "\"\""))
 }

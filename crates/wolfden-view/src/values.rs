@@ -157,6 +157,47 @@ pub fn from_json_lenient(name: &str, kind: ValueType, json: &Json) -> Result<Val
     from_json(name, kind, converted.as_ref().unwrap_or(json))
 }
 
+/// The JSON of a private property that is to be stored with this type.
+#[must_use]
+pub fn with_type(kind: ValueType, json: Json) -> Json {
+    serde_json::json!({ "Type": type_name(kind), "Value": json })
+}
+
+/// The reverse of [`with_type`]. Other JSON states no type.
+///
+/// # Errors
+/// `ERROR_INVALID_DATA` for an unknown type.
+pub fn split_type(json: &Json) -> Result<(Option<ValueType>, &Json), Refusal> {
+    match (json["Type"].as_str(), json.get("Value")) {
+        (Some(name), Some(value)) => Ok((Some(parse_type_name(name)?), value)),
+        _ => Ok((None, json)),
+    }
+}
+
+/// Numbers and text convert into each other, but bytes would arrive as other text or other bytes.
+///
+/// # Errors
+/// `ERROR_CLUSTER_PROPERTY_DATA_TYPE_MISMATCH` if a value of the stated type would not be kept.
+pub fn check_stated_type(
+    name: &str,
+    stated: ValueType,
+    declared: ValueType,
+) -> Result<(), Refusal> {
+    let readable = [
+        ValueType::SZ,
+        ValueType::EXPAND_SZ,
+        ValueType::MULTI_SZ,
+        ValueType::DWORD,
+        ValueType::QWORD,
+    ];
+    if stated == declared || (readable.contains(&stated) && readable.contains(&declared)) {
+        return Ok(());
+    }
+    let text = format!("'{name}' is {declared}, and cannot be set as {stated}.");
+    Err(Refusal::new(win32::ERROR_CLUSTER_PROPERTY_DATA_TYPE_MISMATCH, text)
+        .with_fact("Property", name))
+}
+
 /// Parses `text` as a registry value of type `kind`. Lists are separated by commas or semicolons.
 ///
 /// # Errors

@@ -60,7 +60,7 @@ pub fn real_clusters(bytes: &[u8]) -> bool {
 /// Accepted text is applied or refused; an applied hive survives a round trip through export and
 /// import.
 pub fn reg_text(bytes: &[u8]) -> bool {
-    let Ok(text) = reg_text::decode(bytes) else { return false };
+    let Ok(text) = wolfden_text::decode(bytes) else { return false };
     let Ok(batch) = reg_text::import(&text) else { return false };
     let mut hive = Hive::new();
     if hive.apply(&batch, FileTime(1)).is_err() {

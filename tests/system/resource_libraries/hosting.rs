@@ -399,7 +399,7 @@ fn library_check_is_cancelled_when_the_client_disconnects() {
         lab.get("/lab")["Nodes"][0]["ApiAddress"].as_str().expect("the process is running"),
     );
     let refused = check(&node, "Counter", true);
-    assert!(refused.text.contains("cluster dll test LIBRARY --type 'Counter'"), "{}", refused.text);
+    assert!(refused.text.contains("cluster dll test LIBRARY --type Counter"), "{}", refused.text);
     lab.shutdown();
 }
 

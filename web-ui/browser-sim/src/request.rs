@@ -13,7 +13,7 @@ use wolfden_api::codes::win32;
 use wolfden_api::{Refusal, RequestError};
 use wolfden_config::{Document, NewCluster};
 use wolfden_history::History;
-use wolfden_import::{Imported, Source};
+use wolfden_import::{Imported, Origin, Source};
 use wolfden_view::role::{PropertyTables, RoleChange};
 use wolfden_view::simulation::{Conditions, encode_state};
 
@@ -242,9 +242,11 @@ fn import_files(files: &[UploadedFile], rename: bool) -> Result<Imported, Refusa
 
     if let [(name, bytes)] = contents.as_slice()
         && !rename
-        && !wolfden_import::is_foreign(Source { name, bytes })
-        && let Ok(document) = Document::parse(&String::from_utf8_lossy(bytes))
+        && (Source { name, bytes }).origin() == Origin::Wolfden
     {
+        let invalid = |reason: String| invalid_parameter(format!("{name}: {reason}"));
+        let text = wolfden_text::decode(bytes).map_err(|error| invalid(error.to_string()))?;
+        let document = Document::parse(&text).map_err(|error| invalid(error.to_string()))?;
         return Ok(Imported { document, ..Imported::default() });
     }
 

@@ -20,8 +20,8 @@ export interface ApiRequest {
   method: Method;
   path: string;
   body?: unknown;
-  /** Plain text to send instead of a JSON body. */
-  text?: string;
+  /** Plain text to send instead of a JSON body. The service decodes a file. */
+  text?: string | Blob;
   timeoutMs?: number;
 }
 

@@ -99,6 +99,12 @@ const GETTERS: Record<string, string> = {
 
 /** Doubles each apostrophe, including typographic ones, which also end a PowerShell string. */
 const quote = (text: string) => `'${text.replace(/['‘’‚‛]/g, '$&$&')}'`;
+/** A cmdlet takes a name with `*` or `?` as a pattern when it selects existing objects. */
+const quoteSelection = (name: string) =>
+  quote(/[*?]/.test(name) ? name.replace(/[*?`[\]]/g, '`$&') : name);
+/** Matches the part of a cmdlet that comes before a name by which it selects its objects. */
+const BEFORE_SELECTION =
+  /((?<!(Add-Cluster(Group|Node|Resource|ResourceType)|New-\w+)) -Name| -Resource|(OwnerNode|Add-ClusterResource .*) -Group) $/;
 const quoteUnlessNumber = (text: string) => (/^(0|[1-9]\d*)$/.test(text) ? text : quote(text));
 const quoteUnlessWord = (text: string) => (/^[a-z-][\w-]*$/i.test(text) ? text : quote(text));
 
@@ -129,7 +135,7 @@ function translate(args: readonly string[]): string | undefined {
   if (noun === 'properties') return setProperties('Get-Cluster', args.slice(1));
   if (noun === 'rename') return setProperties('Get-Cluster', [`Name=${args[1]}`]);
 
-  const object = GETTERS[noun] && `${GETTERS[noun]} -Name ${quote(name)}`;
+  const object = GETTERS[noun] && `${GETTERS[noun]} -Name ${quoteSelection(name)}`;
   if (object && (verb === 'set' || verb === 'properties')) return setProperties(object, values);
   if (object && verb === 'rename') return setProperties(object, [`Name=${values[0]}`]);
   if (object && noun === 'resource' && verb === 'params') return setParameters(object, values);
@@ -150,9 +156,10 @@ function translate(args: readonly string[]): string | undefined {
   for (const [template, cmdlet] of CMDLETS) {
     const bindings = matchTemplate(template, args);
     if (bindings !== null)
-      return cmdlet.replace(/\b[A-Z]{3,}\b(\.\.\.)?/g, (placeholder) =>
-        (bindings.get(placeholder) ?? []).map(quote).join(','),
-      );
+      return cmdlet.replace(/\b[A-Z]{3,}\b(\.\.\.)?/g, (placeholder, _dots, offset: number) => {
+        const isSelection = BEFORE_SELECTION.test(cmdlet.slice(0, offset));
+        return (bindings.get(placeholder) ?? []).map(isSelection ? quoteSelection : quote).join(',');
+      });
   }
   return undefined;
 }

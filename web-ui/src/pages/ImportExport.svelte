@@ -12,7 +12,7 @@
     Rows: { Outcome: string; Object: string; Detail: string }[];
   }
 
-  let text = $state<string | null>(null);
+  let text = $state.raw<Blob | null>(null);
   let file = $state('');
   let isExact = $state(false);
   let report = $state.raw<Report | null>(null);
@@ -23,7 +23,8 @@
     const picked = list?.[0];
     if (picked === undefined) return;
 
-    text = await picked.text();
+    // A copy, so that the import is of what was previewed.
+    text = new Blob([await picked.arrayBuffer()]);
     file = picked.name;
     isDone = false;
     await runImport(true);

@@ -31,12 +31,20 @@ class LibraryReports {
     this.problem = null;
     // Copy the list: it is emptied when the input is reset.
     for (const file of [...(list ?? [])]) {
-      const report = parseLibraryReport(await file.text());
+      const report = parseLibraryReport(await readText(file));
       if (report !== null) this.add(report);
       else
         this.problem = `${file.name} is not a library report. To create one, run: cluster dll test LIBRARY --type TYPE --json > test.json`;
     }
   }
 }
+
+/** Unlike `File.text`, a `FileReader` honours the byte order mark of UTF-16. */
+const readText = (file: File): Promise<string> =>
+  new Promise((resolve) => {
+    const reader = new FileReader();
+    reader.onloadend = () => resolve(typeof reader.result === 'string' ? reader.result : '');
+    reader.readAsText(file);
+  });
 
 export const libraryReports = new LibraryReports();

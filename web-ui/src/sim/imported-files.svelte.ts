@@ -31,8 +31,9 @@ class ImportedFilesStore {
     try {
       const result = await sim.readFiles(files);
       this.result = result;
-      // A configuration without a log has no history to show.
-      if (result.Log === null) await this.simulate();
+      // A configuration without a log has no history to show, but may lack something.
+      const isWhole = result.Findings.every(({ Mark }) => Mark !== 'LeftOut');
+      if (result.Log === null && isWhole) await this.simulate();
     } catch (error) {
       this.problem = errorText(error);
     }

@@ -32,7 +32,7 @@ const IMPORT_WORKER = 1;
 /** The engine's response to reading a real cluster's files. */
 export interface ImportResult {
   Name: string | null;
-  Findings: { mark: string; what: string; why: string }[];
+  Findings: { Mark: string; What: string; Why: string }[];
   /** The history, if a log is among the files. */
   Log: ReportData | null;
   /** The cluster state (base64); if null, `Problem` says why. */

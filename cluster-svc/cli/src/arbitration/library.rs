@@ -7,6 +7,7 @@ use resmon::{LoadError, SimulationExport};
 use serde_json::Value;
 use sha2::{Digest, Sha256};
 use wolfden_api::object::Object;
+use wolfden_api::shell;
 use wolfden_engine::state::ClusterState;
 use wolfden_sim::arbitration::{Algorithm, Error, Loader};
 use wolfden_view::values::to_json;
@@ -69,7 +70,8 @@ pub(crate) fn load_real(
 
     let unnamed = || {
         Error::Library(format!(
-            "specify the type with --type; `cluster dll inspect {library}` lists the types"
+            "specify the type with --type; `cluster dll inspect {}` lists the types",
+            shell::quote(library)
         ))
     };
     wolfden_verifier::real_time_algorithm(&file.to_string_lossy(), type_name.ok_or_else(unnamed)?)

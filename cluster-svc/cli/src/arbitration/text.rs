@@ -6,6 +6,7 @@
 
 use std::path::Path;
 
+use wolfden_api::shell;
 use wolfden_history::format_duration;
 use wolfden_sim::arbitration::{
     CONSEQUENCE_RUNS, Consequence, Coverage, Finding, Limits, MAX_DRIFT_PPM,
@@ -95,7 +96,7 @@ fn finding_lines(summary: &Summary, finding: &Finding, arguments: &ArbitrationTe
         lines.push(
             "It was saved as a regression test, which fails until the flaw is fixed:".to_owned(),
         );
-        lines.push(format!("  cluster scenario run {option}{}", file.display()));
+        lines.push(format!("  cluster scenario run {option}{}", shell::quote(file.display())));
     }
 
     match &summary.consequence {

@@ -360,7 +360,8 @@ fn format_findings(findings: &Findings) -> String {
 fn read_sources(options: &Import) -> Result<Imported> {
     let mut files = Vec::new();
     for path in &options.files {
-        files.push((path.display().to_string(), read_file(path)?));
+        let bytes = wolfden_text::read_bytes(path, |_| wolfden_import::MAX_FILE_BYTES);
+        files.push((path.display().to_string(), bytes.with_path(path)?));
     }
     let sources: Vec<Source<'_>> =
         files.iter().map(|(name, bytes)| Source { name, bytes }).collect();
@@ -370,10 +371,6 @@ fn read_sources(options: &Import) -> Result<Imported> {
         (false, false) => Privacy::HarmlessOnly,
     };
     wolfden_import::read_as(&sources, privacy, options.windows).map_err(into_usage_error)
-}
-
-fn read_file(path: &Path) -> Result<Vec<u8>> {
-    std::fs::read(path).with_path(path)
 }
 
 /// Writes a file that only its owner can read, because private properties may be secrets.

@@ -165,7 +165,9 @@ async fn inject(session: &Session, command: AdminCommand) -> Result<()> {
                 vec![format!("{verb} {}.", nodes.join(", "))]
             }
             _ => match fault.repair() {
-                Some(repair) => vec![format!("Done: {fault}. To undo: cluster lab {repair}")],
+                Some(repair) => {
+                    vec![format!("Done: {fault}. To undo: cluster lab {}", repair.shell_words())]
+                }
                 None => vec![format!("Done: {fault}.")],
             },
         };

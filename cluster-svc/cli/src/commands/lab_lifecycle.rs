@@ -9,6 +9,7 @@ use anyhow::{Context, Result, bail};
 use serde_json::{Value, json};
 use wolfden_api::codes::win32;
 use wolfden_api::names::same;
+use wolfden_api::shell;
 use wolfden_client::discovery::{ENDPOINT_VARIABLE, state_folder};
 use wolfden_config::DEFAULT_CLUSTER_NAME;
 use wolfden_lab::{DetachedLab, LabFile, LabOptions, LabRecord, Overrides, Rebuild, SourceFile};
@@ -93,7 +94,7 @@ fn file_of_lab(file: ClusterFile, dir: &Path, setup: &LabSetup) -> Result<LabFil
         None => return Ok(LabFile::new(file, overrides)?),
     };
 
-    let folder = shlex::try_quote(&dir.to_string_lossy()).unwrap_or_default().into_owned();
+    let folder = shell::quote(dir.display());
     let (start, name) = match lab_in(dir) {
         Some(lab) => (String::new(), lab.name),
         None => (format!("start it with `cluster up --dir {folder}`, and "), "NAME".to_owned()),
@@ -379,7 +380,7 @@ fn describe_stopped(directory: &str, request: EndRequest) -> (Value, String) {
              could not be deleted.\n"
         )
     } else {
-        let quoted = shlex::try_quote(directory).unwrap_or_default();
+        let quoted = shell::quote(directory);
         format!("The lab has stopped. To start it again: cluster up --dir {quoted}\n")
     };
     let mut result = json!({ "Directory": directory, "Deleted": !is_kept });

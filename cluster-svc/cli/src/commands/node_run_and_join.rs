@@ -142,12 +142,13 @@ fn join_token_text(argument: &str) -> Result<String> {
 
     if std::io::IsTerminal::is_terminal(&std::io::stdin()) {
         eprint!("Join token: ");
+        let mut line = String::new();
+        std::io::stdin().read_line(&mut line)?;
+        return Ok(line);
     }
-    let mut line = String::new();
-    std::io::stdin()
-        .read_line(&mut line)
+    let text = wolfden_text::read_stream(std::io::stdin(), wolfden_text::MAX_SMALL_FILE_BYTES)
         .map_err(|error| usage_error(format!("the join token cannot be read: {error}.")))?;
-    Ok(line)
+    Ok(text.lines().next().unwrap_or_default().to_owned())
 }
 
 /// `cluster node token`

@@ -162,8 +162,9 @@ fn deliver_export(text: String, file: Option<&Path>) -> Result<String> {
 }
 
 async fn import(session: &Session, file: &Path, dry_run: bool, exact: bool) -> Result<()> {
-    let bytes = std::fs::read(file).with_path(file)?;
-    let text = reg_text::decode(&bytes).with_path(file)?;
+    // UTF-16 takes twice the bytes of the text that is sent.
+    let text =
+        wolfden_text::read(file, 2 * wolfden_server::rest::MAX_IMPORT_BYTES).with_path(file)?;
     // Parse locally first, so that a syntax error is reported with its line before anything is
     // sent.
     reg_text::import(&text).with_path(file)?;

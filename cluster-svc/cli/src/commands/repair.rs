@@ -10,6 +10,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Result, anyhow, bail};
 use serde_json::{Value, json};
+use wolfden_api::shell;
 use wolfden_node::store::identity::FILE_NAME;
 use wolfden_node::store::repair::{RepairError, Salvage};
 use wolfden_view::rfc3339;
@@ -67,7 +68,7 @@ pub(crate) fn run(options: &Repair, is_json: bool, out: &mut dyn Write) -> Resul
              start, use --rebuild."
                 .to_owned()
         } else {
-            format!("Start the lab with: cluster up --dir {}", options.dir.display())
+            format!("Start the lab with: cluster up --dir {}", shell::quote(options.dir.display()))
         };
         format!(
             "The cluster was rebuilt from {node}, up to entry {last_entry}. The old stores are \

@@ -8,6 +8,7 @@ use anyhow::Result;
 use object::Object;
 use serde_json::json;
 use wolfden_api::codes::win32::ERROR_RESOURCE_NOT_AVAILABLE;
+use wolfden_api::shell;
 
 use crate::error::state_not_reached;
 use crate::session::Session;
@@ -53,7 +54,8 @@ pub(super) async fn debug(session: &Session, name: &str) -> Result<()> {
 
 fn gdb_command(pid: u32, symbols: Option<&str>, needs_root: bool, is_separate: bool) -> String {
     let sudo = if needs_root { "sudo " } else { "" };
-    let symbols = symbols.map(|gdb_line| format!(" -ex '{gdb_line}'")).unwrap_or_default();
+    let symbols =
+        symbols.map(|gdb_line| format!(" -ex {}", shell::quote(gdb_line))).unwrap_or_default();
     // gdb would look for the libraries in the node's mount namespace, which only root can enter.
     let root = if is_separate { " -iex 'set sysroot /'" } else { "" };
     format!("{sudo}gdb{root} -p {pid}{symbols}")
@@ -79,6 +81,7 @@ fn add_symbol_file_command(maps: &str, dll_name: &str) -> Option<String> {
 
     let bytes = fs::read(path).ok()?;
     let image_base = object::File::parse(&*bytes).ok()?.relative_address_base();
+    let path = path.replace('\\', "\\\\").replace('"', "\\\"");
     // gdb's addition of the offset wraps as well.
     Some(format!("add-symbol-file \"{path}\" -o {:#x}", base.wrapping_sub(image_base)))
 }
@@ -91,7 +94,7 @@ mod tests {
     fn gdb_command_adds_a_symbol_file_only_for_windows_dlls() {
         assert_eq!(gdb_command(7, None, false, false), "gdb -p 7");
         assert_eq!(gdb_command(7, None, false, true), "gdb -iex 'set sysroot /' -p 7");
-        assert_eq!(gdb_command(7, Some("x"), true, false), "sudo gdb -p 7 -ex 'x'");
+        assert_eq!(gdb_command(7, Some("x"), true, false), "sudo gdb -p 7 -ex x");
         assert_eq!(
             add_symbol_file_command(
                 "7f0000000000-7f0000001000 r-xp 00000000 08:01 7 /opt/a.so\n",

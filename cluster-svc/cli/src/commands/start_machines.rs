@@ -13,6 +13,7 @@ use anyhow::{Result, bail};
 use futures_util::future::join_all;
 use serde_json::json;
 use wolfden_api::codes::win32::{ERROR_CLUSTER_NODE_DOWN, ERROR_CLUSTER_NODE_UP};
+use wolfden_api::shell;
 use wolfden_node::net::start_request::{self, StartMode, StartOutcome, StartRequest};
 use wolfden_node::store::identity::Identity;
 use wolfden_view::wait::{Goal, Wait, timeout_error};
@@ -219,7 +220,7 @@ impl LocalNode {
         let switch = mode.option().map(|option| format!(" {option}")).unwrap_or_default();
         let by_hand = format!(
             "use `cluster node run --dir {}{switch}` to run the node in this terminal",
-            self.dir.display()
+            shell::quote(self.dir.display())
         );
         if self.dir != Path::new(SYSTEM_FOLDER) {
             bail!("its process has exited; {by_hand}");

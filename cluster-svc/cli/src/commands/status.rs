@@ -2,6 +2,7 @@
 
 use anyhow::Result;
 use serde_json::json;
+use wolfden_api::shell;
 use wolfden_engine::state::DrainStatus;
 use wolfden_history::{HeadlineSeverity, History};
 use wolfden_view::states::{GroupState, NodeState, NodeStatusInformation, ResourceState};
@@ -73,7 +74,7 @@ fn witness_advice(cluster: &ClusterView, resources: &[ResourceView]) -> Option<S
     let name = cluster.quorum_resource.as_deref()?;
     let witness = resources.iter().find(|resource| resource.name == name)?;
     (witness.state == ResourceState::Failed).then(|| {
-        let name = shlex::try_quote(name).unwrap_or_default();
+        let name = shell::quote(name);
         format!("The witness has failed. To restart it, run: cluster resource online {name}\n")
     })
 }

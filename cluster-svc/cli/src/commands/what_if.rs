@@ -13,6 +13,8 @@ use crate::loader;
 use crate::output::write_text;
 use crate::session::Session;
 
+const MAX_FORECAST_BYTES: usize = 64 << 20;
+
 pub(crate) fn run(common: &Common, options: &WhatIf, out: &mut dyn Write) -> Result<()> {
     if let Some(path) = &options.check {
         return crate::query_cluster(common, async |session| check(session, path).await);
@@ -56,7 +58,7 @@ fn forecast_text(answer: &Forecast) -> String {
 /// Compares the forecast saved at `path` with the first incident after the forecast was made, and
 /// prints the verdict. Succeeds only if the forecast was correct.
 async fn check(session: &Session, path: &Path) -> Result<()> {
-    let text = std::fs::read_to_string(path).with_path(path)?;
+    let text = wolfden_text::read(path, MAX_FORECAST_BYTES).with_path(path)?;
     let answer: Forecast = serde_json::from_str(&text).map_err(|error| {
         usage_error(format!(
             "{} is not a forecast ({error}); save one with `cluster what-if LINE --json`",

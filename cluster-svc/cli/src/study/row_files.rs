@@ -7,12 +7,12 @@
 //! A row holds the results of one run, and its `point` numbers the run's combination of parameter
 //! values.
 
-use std::fs::{self, File};
+use std::fs::File;
 use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 use clusreg::VecSet;
 use wolfden_analysis::report;
 use wolfden_analysis::study::{GroupResult, Row, Setting, Summary};
@@ -27,6 +27,7 @@ const OUTAGE_PREFIX: &str = "outage_ms:";
 const NEVER: &str = "Inf";
 /// The same in the results of 0.5.0 and earlier.
 const EARLIER_NEVER: &str = "never";
+const MAX_FILE_BYTES: usize = 1 << 30;
 /// The number of columns before the parameters.
 const LEADING_COLUMNS: usize = 4;
 
@@ -97,25 +98,60 @@ impl ResultFiles {
     }
 }
 
-/// Reads rows from a CSV or JSON Lines file. An incomplete last line, which a killed study may
-/// leave, is ignored.
+/// Reads rows from a CSV or JSON Lines file. A killed study may leave a last row that was cut off,
+/// which is reported and skipped.
 pub(super) fn read(path: &Path) -> Result<Vec<Row>> {
-    let mut bytes = fs::read(path)?;
-    bytes.truncate(bytes.iter().rposition(|byte| *byte == b'\n').map_or(0, |index| index + 1));
-    let rows: Result<Vec<Row>> = if bytes.starts_with(b"{") {
-        serde_json::Deserializer::from_slice(&bytes)
-            .into_iter::<Row>()
-            .map(|row| Ok(row?))
-            .collect()
-    } else {
-        let mut reader = csv::Reader::from_reader(bytes.as_slice());
-        let header = reader.headers()?.clone();
-        reader
-            .records()
-            .map(|record| from_columns(&header.iter().zip(&record?).collect::<Vec<_>>()))
-            .collect()
-    };
+    let bytes = wolfden_text::read_bytes(path, |_| MAX_FILE_BYTES)?;
+    let mut first_damage = None;
+    let text = wolfden_text::decode_around_damage(&bytes, |damage| {
+        first_damage = first_damage.or(Some(damage))
+    });
+    let last_line = text.split('\n').count();
+    if let Some(damage) = first_damage.filter(|damage| damage.line < last_line || last_line == 1) {
+        return Err(damage.into());
+    }
+
+    let mut rows: Vec<Result<Row>> =
+        if text.trim_start().starts_with('{') { json_rows(&text) } else { csv_rows(&text)? };
+    let is_cut_off = first_damage.is_some()
+        || (!text.ends_with('\n')
+            && rows.pop_if(|row| !row.as_ref().is_ok_and(is_whole)).is_some());
+    if is_cut_off {
+        eprintln!("warning: {}: line {last_line} was cut off, and is skipped", path.display());
+    }
+    let rows: Result<Vec<Row>> = rows.into_iter().collect();
     rows.context("this is not a study result file written with --csv or --jsonl")
+}
+
+fn json_rows(text: &str) -> Vec<Result<Row>> {
+    let rows = serde_json::Deserializer::from_str(text).into_iter::<Row>();
+    rows.map(|row| Ok(row?)).collect()
+}
+
+fn csv_rows(text: &str) -> Result<Vec<Result<Row>>> {
+    // A spreadsheet may have saved the file with semicolons or tabs.
+    let after_first_title = text.trim_start_matches(|c: char| c.is_alphabetic() || c == '"');
+    let delimiter = after_first_title.bytes().next().filter(|byte| b";\t".contains(byte));
+    let mut reader =
+        csv::ReaderBuilder::new().delimiter(delimiter.unwrap_or(b',')).from_reader(text.as_bytes());
+
+    let header = reader.headers()?.clone();
+    let to_row = |record: csv::Result<csv::StringRecord>| {
+        let record = record?;
+        let line = record.position().map_or(0, csv::Position::line);
+        from_columns(&header.iter().zip(&record).collect::<Vec<_>>())
+            .with_context(|| format!("line {line}"))
+    };
+    Ok(reader.records().map(to_row).collect())
+}
+
+/// Whether a row with all its columns also has the whole of the last one. That is a phase of an
+/// outage, or else a column that is not read.
+fn is_whole(row: &Row) -> bool {
+    row.groups.iter().all(|group| match (group.phases, group.outage_ms) {
+        (Some(phases), Some(outage_ms)) => phases.to_array().iter().sum::<u64>() == outage_ms,
+        _ => true,
+    })
 }
 
 /// Each column's name and value.
@@ -192,6 +228,7 @@ fn from_columns(columns: &[(&str, &str)]) -> Result<Row> {
             for phase in Phases::NAMES {
                 phases.extend(optional::<u64>(results, &format!("{phase}_ms:{name}"))?);
             }
+            ensure!([0, Phases::NAMES.len()].contains(&phases.len()), "'{name}' lacks a phase");
             let phases = phases.try_into().ok().map(Phases::from_array);
             groups.push(GroupResult { name: name.to_owned(), outage_ms, phases });
         }
@@ -212,7 +249,11 @@ fn from_columns(columns: &[(&str, &str)]) -> Result<Row> {
         groups,
         two_owners_ms: required(results, "two_owners_ms")?,
         false_removals: required(results, "false_removals")?,
-        has_packet_loss: required(results, "has_packet_loss")?,
+        // A spreadsheet writes TRUE and FALSE.
+        has_packet_loss: required::<String>(results, "has_packet_loss")?
+            .to_ascii_lowercase()
+            .parse()
+            .context("has_packet_loss")?,
         transitions: optional(results, "transitions")?,
         instant_outage_ms: optional(results, "instant_outage_ms")?,
         exact_availability: optional(results, "exact_availability")?,

@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 
 use wolfden_api::RequestError;
 use wolfden_api::codes::win32;
+use wolfden_api::shell;
 use wolfden_client::rest::{self, ImportOptions};
 use wolfden_config::{Document, Format, ParseError, Problem};
 use wolfden_view::admin_command::is_busy;
@@ -156,7 +157,7 @@ impl<'a> Application<'a> {
         let mut text =
             format!("These resources {verb} their old settings until you restart them:\n");
         for name in &self.first.outdated {
-            let name = shlex::try_quote(name).unwrap_or_default();
+            let name = shell::quote(name);
             text += &format!("    cluster resource restart {name}\n");
         }
         text

@@ -6,6 +6,7 @@
 
 use std::path::{Path, PathBuf};
 
+use wolfden_api::shell;
 use wolfden_node::store::fork_cluster;
 use wolfden_node::store::fork_cluster::ProvenanceSummary;
 use wolfden_node::store::identity::FILE_NAME;
@@ -62,8 +63,5 @@ fn refuse_links(mut folders: impl Iterator<Item = PathBuf>) -> Result<(), LabErr
 /// The shell command that turns the copied folder into a separate cluster.
 fn remedy_command(directory: &Path) -> String {
     let path = directory.display().to_string();
-    format!(
-        "cluster up --dir {} --as-copy",
-        shlex::try_quote(&path).expect("the path of a folder has no NUL")
-    )
+    format!("cluster up --dir {} --as-copy", shell::quote(&path))
 }

@@ -44,7 +44,12 @@ impl SourceFile {
     /// # Errors
     /// The record exists, but cannot be read.
     pub fn load(directory: &Path) -> Result<Option<SourceFile>, LabError> {
-        json_file::load(&directory.join(SOURCE_FILE))
+        let source: Option<SourceFile> = json_file::load(&directory.join(SOURCE_FILE))?;
+        // 0.5.0 has stored the content with its byte order mark and line endings.
+        Ok(source.map(|source| SourceFile {
+            content: wolfden_text::decode(source.content.as_bytes()).unwrap_or(source.content),
+            ..source
+        }))
     }
 
     pub(crate) fn save(&self, directory: &Path) -> io::Result<()> {
@@ -90,7 +95,8 @@ impl SourceFile {
         let moved = folder.join(self.path.file_name().unwrap_or_default());
         self.path.parent() == Some(folder)
             || (!self.path.exists()
-                && std::fs::read(moved).is_ok_and(|content| content == self.content.as_bytes()))
+                && wolfden_text::read(&moved, wolfden_config::MAX_DOCUMENT_BYTES)
+                    .is_ok_and(|content| content == self.content))
     }
 }
 

@@ -14,6 +14,7 @@ use std::time::{Duration, Instant};
 use clusres::environment::LAB_VARIABLE;
 use rustix::process::{Signal, kill_process_group};
 use tokio::process::{Child, ChildStdin};
+use wolfden_api::shell;
 use wolfden_os::node_folders::NodeFolders;
 use wolfden_os::process_set::ProcessSet;
 use wolfden_os::searchable_dirs::{self, SEARCHABLE_MODE};
@@ -149,7 +150,7 @@ fn spawn(lab: &LabState, node: &str, service: &str, line: &str) -> io::Result<Ch
     if let Some(switch) = lab.switch.get() {
         let entry = machines::entry(&switch.socket, node)?;
         let words = entry.iter().map(String::as_str).chain(["/bin/sh", "-c", &line]);
-        line = format!("exec {}", shlex::try_join(words).map_err(io::Error::other)?);
+        line = format!("exec {}", shell::join(words));
     }
 
     let path = output_path(lab, node, service);

@@ -84,7 +84,7 @@ pub(crate) async fn apply(
 
     let text = body.clone();
     let parsed = on_other_thread(move || {
-        let document = Document::parse(std::str::from_utf8(&text).ok()?).ok()?;
+        let document = Document::parse(&wolfden_text::decode(&text).ok()?).ok()?;
         document.problems().is_empty().then_some(document)
     });
     // The node reports what is wrong with a malformed document.

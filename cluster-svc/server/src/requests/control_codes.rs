@@ -150,9 +150,14 @@ pub(super) async fn control_as(
         && let Ok(values) = properties::parse_updates(input)
         && !values.is_empty()
     {
+        // The library stores them one by one, and each of the two names makes the other follow it.
+        let names = snapshot.state.unrelated_network_names(target, &values);
         let change = Operation::SetPrivate { object: target.clone(), values };
         backend
             .record_command(wolfden_history::Command::handled_by_library(&snapshot.state, &change));
+        if let Some(batch) = names {
+            backend.submit(Operation::Registry { batch }.into()).await?;
+        }
     }
 
     let mut outcome = match library_outcome {

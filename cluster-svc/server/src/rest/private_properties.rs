@@ -36,7 +36,8 @@ use wolfden_engine::state::ClusterState;
 use wolfden_view::request::JsonProperties;
 use wolfden_view::role::{FieldView, PropertyTableView, value_text};
 use wolfden_view::values::{
-    from_json_inferred, from_json_lenient, to_json, to_sentence, type_name,
+    check_stated_type, from_json_inferred, from_json_lenient, split_type, to_json, to_sentence,
+    type_name,
 };
 use wolfden_view::{ChoiceView, PropertyView, code_name, lookup};
 
@@ -439,8 +440,14 @@ pub(super) async fn set(
 ) -> ApiResult<Option<String>> {
     let read_stored = || api.read_state(|context| stored(context.state, object));
     let described = describe(api, object, hop).await?;
+    let declared = Vec::from_iter(described.iter().map(|description| description.name.clone()));
     let before = read_stored().await?;
-    let descriptions = merge_stored(described, &before);
+    let mut descriptions = merge_stored(described, &before);
+    // A stated type replaces one that a value has only because it was stored so.
+    let is_typed =
+        |name: &str| properties.iter().any(|(given, json)| json.is_object() && same(given, name));
+    descriptions
+        .retain(|description| !is_typed(&description.name) || declared.contains(&description.name));
 
     let entries = to_entries(properties, &descriptions)?;
     let state = api.backend.snapshot().await?.state;
@@ -507,7 +514,8 @@ fn check_storable(
 }
 
 /// Converts JSON properties to the entries of a SET_PRIVATE_PROPERTIES list. A described property
-/// is converted to its declared format. For other properties, the format is inferred from the JSON.
+/// is converted to its declared format. For other properties, the format is the stated one, or
+/// else is inferred from the JSON.
 ///
 /// # Errors
 /// A value cannot be converted (see [`wolfden_view::values`]), or a required number is deleted.
@@ -518,17 +526,26 @@ fn to_entries(
     let entry = |(name, json): (&String, &Json)| {
         let description = descriptions.iter().find(|description| same(&description.name, name));
         let name = description.map_or(name, |description| &description.name);
+        let (stated, json) = split_type(json)?;
         let value = match description {
             _ if json.is_null() => Some(deletion_value(description)?),
             Some(description) => {
+                if let Some(stated) = stated {
+                    check_stated_type(name, stated, registry_type(description.format))?;
+                }
                 let json =
                     named_number(description, json)?.map_or_else(|| json.clone(), Json::from);
                 let value = from_json_lenient(name, registry_type(description.format), &json)?;
                 in_format(description.format, &value)
             }
             None => {
-                let value = from_json_inferred(name, json)?;
-                property_list::Value::from_registry(value.kind.0, &value.data)
+                let value = match stated {
+                    Some(kind) => from_json_lenient(name, kind, json)?,
+                    None => from_json_inferred(name, json)?,
+                };
+                // A property list has no format for some types of the registry.
+                let entry = property_list::Value::from_registry(value.kind.0, &value.data);
+                entry.filter(|entry| entry.to_registry().0 == value.kind.0)
             }
         };
 

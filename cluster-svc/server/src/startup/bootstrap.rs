@@ -335,11 +335,7 @@ fn read_secret_file(file: &Path) -> Result<Secret, SecretError> {
     }
 
     let unreadable = |source| SecretError::UnreadableFile { file: file.to_owned(), source };
-    if std::fs::metadata(file).map_err(unreadable)?.len() > identity::MAX_BYTES {
-        return Err(SecretError::FileTooLong { file: file.to_owned() });
-    }
-
-    let text = std::fs::read_to_string(file).map_err(unreadable)?;
+    let text = wolfden_text::read(file, identity::MAX_BYTES as usize).map_err(unreadable)?;
     match serde_json::from_str::<Member>(&text) {
         Ok(member) => Ok(member.secret),
         Err(_) => {

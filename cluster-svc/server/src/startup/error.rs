@@ -201,8 +201,6 @@ pub(super) enum SecretError {
     InvalidVariable,
     #[error("{}: {source}; {SECRET_FILE_REMEDY}", file.display())]
     UnreadableFile { file: PathBuf, source: io::Error },
-    #[error("{}: the file is too long; {SECRET_FILE_REMEDY}", file.display())]
-    FileTooLong { file: PathBuf },
     #[error("{}: it holds no secret; {SECRET_FILE_REMEDY}", file.display())]
     InvalidFile { file: PathBuf },
 }

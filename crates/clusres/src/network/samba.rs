@@ -21,6 +21,8 @@ use resapi::{Error, Result};
 use wolfden_os::atomic_files;
 use wolfden_os::private_files;
 
+use super::samba_config::{self, Line::Section, Line::Setting};
+
 /// The file in each node's folder that has the user name and password for all of the cluster's file
 /// servers.
 const LOGIN_FILE: &str = "file-server.login";
@@ -49,18 +51,22 @@ pub(crate) struct Samba {
 impl Samba {
     /// The instance of the resource with this pid file, which is in the node's directory.
     pub(crate) fn for_pid_file(pid_file: &Path) -> Samba {
+        let is_usable = |folder: &Path| {
+            folder.to_str().is_some_and(|path| {
+                path.len() <= MAX_PATH_BYTES && samba_config::exact(path).is_ok()
+            })
+        };
         let mut hasher = DefaultHasher::new();
         pid_file.hash(&mut hasher);
         let sibling = pid_file.with_file_name(format!("smb-{:08x}", hasher.finish() >> 32));
-        if sibling.is_absolute() && sibling.as_os_str().len() <= MAX_PATH_BYTES {
+        if sibling.is_absolute() && is_usable(&sibling) {
             return Samba { folder: sibling };
         }
 
         let name = format!("smb-{}-{:016x}", rustix::process::getuid().as_raw(), hasher.finish());
         let folder = std::env::temp_dir().join(&name);
         // A lab node's temporary folder is as deep as its own directory.
-        let is_short = folder.as_os_str().len() <= MAX_PATH_BYTES;
-        Samba { folder: if is_short { folder } else { Path::new("/tmp").join(name) } }
+        Samba { folder: if is_usable(&folder) { folder } else { Path::new("/tmp").join(name) } }
     }
 
     /// The instance in an existing folder.
@@ -93,7 +99,7 @@ impl Samba {
         private_files::create_dir(&self.folder)?;
         private_files::write(
             &self.folder.join("smb.conf"),
-            self.global_config(name, addresses, port),
+            self.global_config(name, addresses, port)?,
         )?;
         private_files::write(&self.folder.join("shares.conf"), "")?;
         self.set_account(&load_or_create_login(login_file)?)?;
@@ -144,7 +150,7 @@ impl Samba {
         Ok(private_files::replace(&self.folder.join(LOGIN_FILE), login_text(user, password))?)
     }
 
-    fn global_config(&self, name: &str, addresses: &[IpAddr], port: u16) -> String {
+    fn global_config(&self, name: &str, addresses: &[IpAddr], port: u16) -> Result<String> {
         // The loopback interface has only one address of 127.0.0.0/8; Samba binds another one only
         // if given its prefix length.
         let interface = |address: &IpAddr| match address {
@@ -153,23 +159,29 @@ impl Samba {
         };
         let interfaces: Vec<String> = addresses.iter().map(interface).collect();
 
-        let mut text = format!(
-            "[global]\nserver role = standalone server\nnetbios name = {name}\n\
-             disable netbios = yes\nsmb ports = {port}\n\
-             interfaces = {}\nbind interfaces only = yes\nload printers = no\nprinting = bsd\n\
-             printcap name = /dev/null\n\
-             rpc start on demand helpers = no\ncreate mask = 0600\ndirectory mask = 0700\n",
-            interfaces.join(" ")
-        );
-
         let folder = self.folder();
-        for kind in
-            ["pid directory", "lock directory", "state directory", "cache directory", "private dir"]
-        {
-            text.push_str(&format!("{kind} = {folder}\n"));
-        }
-        text.push_str(&format!("ncalrpc dir = {folder}/rpc\ninclude = {folder}/shares.conf\n"));
-        text
+        samba_config::write([
+            Section("global"),
+            Setting("server role", "standalone server"),
+            Setting("netbios name", name),
+            Setting("disable netbios", "yes"),
+            Setting("smb ports", &port.to_string()),
+            Setting("interfaces", &interfaces.join(" ")),
+            Setting("bind interfaces only", "yes"),
+            Setting("load printers", "no"),
+            Setting("printing", "bsd"),
+            Setting("printcap name", "/dev/null"),
+            Setting("rpc start on demand helpers", "no"),
+            Setting("create mask", "0600"),
+            Setting("directory mask", "0700"),
+            Setting("pid directory", &folder),
+            Setting("lock directory", &folder),
+            Setting("state directory", &folder),
+            Setting("cache directory", &folder),
+            Setting("private dir", &folder),
+            Setting("ncalrpc dir", &format!("{folder}/rpc")),
+            Setting("include", &format!("{folder}/shares.conf")),
+        ])
     }
 
     /// Adds or replaces a share; `sections` is its smb.conf text.

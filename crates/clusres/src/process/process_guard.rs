@@ -42,6 +42,7 @@ use rustix::process::{
 use wolfden_os::{extras, process_identity};
 
 use self::orphans::Orphans;
+use super::script_defects;
 
 mod orphans;
 
@@ -74,28 +75,14 @@ pub fn main(arguments: impl IntoIterator<Item = OsString>) -> i32 {
     };
 
     match GuardedProgram::start(&options) {
-        Ok(guarded) => guarded.supervise(),
+        Ok(guarded) => guarded.supervise(&options.command),
         Err(error) => {
-            let reason = missing_interpreter(&options, &error).unwrap_or_else(|| error.to_string());
+            let reason = script_defects::why_not_started(&options.command, &error)
+                .unwrap_or_else(|| error.to_string());
             report(&format!("refused {} {reason}", error.raw_os_error().unwrap_or(0)));
             EXIT_NOT_STARTED
         }
     }
-}
-
-/// The system reports a script as missing if its interpreter is. Returns the real reason.
-fn missing_interpreter(options: &GuardOptions, error: &io::Error) -> Option<String> {
-    if error.kind() != io::ErrorKind::NotFound {
-        return None;
-    }
-    let script = std::fs::read_to_string(options.command.first()?).ok()?;
-    let first_line = script.strip_prefix("#!")?.split('\n').next()?;
-    if first_line.ends_with('\r') {
-        return Some("it has Windows line endings (CRLF); save it with LF".to_owned());
-    }
-    let interpreter = first_line.split_whitespace().next()?;
-    let is_missing = !std::path::Path::new(interpreter).exists();
-    is_missing.then(|| format!("its interpreter {interpreter} does not exist"))
 }
 
 struct GuardOptions {
@@ -241,7 +228,7 @@ impl GuardedProgram {
 
     /// Waits for the program and its orphans to exit, while another thread reads the monitor's
     /// commands. Returns the exit code.
-    fn supervise(self) -> i32 {
+    fn supervise(self, command: &[OsString]) -> i32 {
         let target = Arc::clone(&self.target);
         let is_stopping = Arc::clone(&self.is_stopping);
         let listener = thread::Builder::new()
@@ -261,6 +248,12 @@ impl GuardedProgram {
         remove_pid_file(&self.pid_file);
 
         let code = if let Some(code) = status.exit_status() {
+            if code != 0
+                && let Some(note) = script_defects::why_it_may_fail(command)
+            {
+                // This follows the program's own output, which the failure quotes.
+                let _ = writeln!(io::stderr(), "{note}");
+            }
             report(&format!("exited {code}"));
             code
         } else {

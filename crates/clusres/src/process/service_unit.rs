@@ -11,6 +11,7 @@ use std::path::{Path, PathBuf};
 
 use resapi::codes::win32;
 use resapi::{Error, Result};
+use wolfden_api::lookalikes;
 
 use crate::environment;
 use crate::process::command_line;
@@ -34,8 +35,9 @@ pub(crate) struct ServiceUnit {
 pub(crate) fn find_unit(shared_dir: &Path, name: &str) -> Option<PathBuf> {
     let files =
         fs::read_dir(environment::services_dir(shared_dir)).ok()?.flatten().map(|file| file.path());
-    let mut units =
-        files.filter(|path| path.extension().is_some_and(|extension| extension == EXTENSION));
+    let mut units = files.filter(|path| {
+        path.extension().is_some_and(|extension| extension.eq_ignore_ascii_case(EXTENSION))
+    });
     units.find(|path| {
         path.file_stem()
             .and_then(|stem| stem.to_str())
@@ -63,6 +65,7 @@ pub(crate) fn parse_unit(text: &str) -> Result<ServiceUnit> {
         }
 
         let invalid = |reason: &str| {
+            let reason = lookalikes::append(reason, lookalikes::advice_for_syntax(line));
             Error::new(win32::ERROR_INVALID_PARAMETER, format!("`{line}`: {reason}"))
         };
         let Some((key, value)) =
@@ -70,7 +73,12 @@ pub(crate) fn parse_unit(text: &str) -> Result<ServiceUnit> {
         else {
             return Err(invalid("a line is NAME=value"));
         };
+        let is_curly = |word: &str| word.starts_with(lookalikes::is_curly_quote);
+        let has_curly_quotes = value.split(' ').any(is_curly) && !value.contains(['"', '\'']);
         match key {
+            "ExecStart" | "Environment" | "WorkingDirectory" if has_curly_quotes => {
+                return Err(invalid("the value is not quoted"));
+            }
             "ExecStart" if service.command.is_empty() => value.clone_into(&mut service.command),
             "ExecStart" => return Err(invalid("a service is one program")),
             "WorkingDirectory" => service.directory = Some(value.into()),

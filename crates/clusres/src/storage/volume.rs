@@ -122,7 +122,8 @@ impl Volume {
         {
             let folder = folder.display();
             log.info(format_args!(
-                "other accounts cannot reach the disk; `chmod go+x {folder}` would let them"
+                "other accounts cannot reach the disk; `chmod go+x {}` would let them",
+                wolfden_api::shell::quote(&folder)
             ));
         }
         Ok(())

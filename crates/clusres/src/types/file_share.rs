@@ -7,10 +7,13 @@ use std::path::{Path, PathBuf};
 
 use resapi::codes::{events, win32};
 use resapi::{Context, Error, Guard, Properties, ResourceType, Result, ResultExt, Worker};
+use wolfden_api::names::same;
+use wolfden_api::shell;
 
 use crate::claim_files::HeldClaim;
 use crate::identifier_claims::Identifier;
 use crate::network::samba::{self, Samba};
+use crate::network::samba_config::{self, Line};
 use crate::resource_instance::Instance;
 use crate::storage::shared_folder;
 use crate::types::file_server;
@@ -29,8 +32,8 @@ pub struct ActiveShare {
     folder: PathBuf,
     /// The Samba instance that serves it, if any.
     server: Option<Samba>,
-    /// The claim to its name on that server.
-    _claim: Option<HeldClaim>,
+    /// The claims to its name on that server, and to those of its subfolders.
+    _claims: Vec<HeldClaim>,
 }
 
 /// The private properties.
@@ -147,62 +150,80 @@ impl FileShare {
                 "it depends on no File Server"
             };
             log.warning(format_args!("{} is checked and not served: {reason}", folder.display()));
-            return Ok(ActiveShare { name, folder, server: None, _claim: None });
+            return Ok(ActiveShare { name, folder, server: None, _claims: Vec::new() });
         };
 
-        let share = Identifier::Share { server: &server.name, name: &name };
-        let claim = share.claim(&self.instance, self.instance.file_key())?;
-        let samba = Samba::from_folder(&server.folder);
-        samba.add_share(&name, &Self::config_sections(settings, &name, &folder)?)?;
-        let login = samba::login_file(&env.run_dir);
-        log.info(format_args!(
-            "{} is served as //{}/{name}: smbclient -A {} -p {} //{}/{name}",
-            folder.display(),
-            server.name,
-            login.display(),
-            endpoint.port(),
-            endpoint.ip()
-        ));
-        Ok(ActiveShare { name, folder, server: Some(samba), _claim: Some(claim) })
-    }
-
-    /// The smb.conf sections of the share and, with ShareSubDirs, of its subfolders.
-    fn config_sections(settings: &Settings, name: &str, folder: &Path) -> Result<String> {
-        let mut text = config_section(name, folder)?;
-        let remark = &settings.remark;
-        if !remark.is_empty() && !remark.contains(char::is_control) {
-            text.push_str(&format!("comment = {remark}\n"));
-        }
-        match settings.max_users {
-            NO_LIMIT => {}
-            max_users => text.push_str(&format!("max connections = {max_users}\n")),
-        }
-
-        if settings.share_sub_dirs {
-            let is_hidden = settings.hide_sub_dir_shares;
-            for entry in std::fs::read_dir(folder)?.flatten().filter(|entry| entry.path().is_dir())
+        // Samba would merge two sections of one name, and serve both from the same folder.
+        let mut claims = Vec::new();
+        let mut claim = |name: &str| {
+            let share = Identifier::Share { server: &server.name, name };
+            share.claim(&self.instance, self.instance.file_key()).map(|held| claims.push(held))
+        };
+        let mut sections = config_section(&name, &folder, settings)?;
+        claim(&name)?;
+        for (subshare, path) in
+            subshares(settings, &folder)?.iter().filter(|(other, _)| !same(other, &name))
+        {
+            match config_section(subshare, path, settings)
+                .and_then(|text| claim(subshare).map(|()| text))
             {
-                let subfolder = entry.file_name().to_string_lossy().into_owned();
-                if let Ok(subfolder) = check_name(&subfolder) {
-                    let suffix = if is_hidden { "$" } else { "" };
-                    text.push_str(&config_section(&format!("{subfolder}{suffix}"), &entry.path())?);
+                Ok(text) => sections += &text,
+                Err(error) => {
+                    log.warning(format_args!("{} is not shared: {}", path.display(), error.message))
                 }
             }
         }
-        Ok(text)
+
+        let samba = Samba::from_folder(&server.folder);
+        samba.add_share(&name, &sections)?;
+        let login = samba::login_file(&env.run_dir);
+        log.info(format_args!(
+            "{} is served as //{}/{name}: smbclient -A {} -p {} {}",
+            folder.display(),
+            server.name,
+            shell::quote(login.display()),
+            endpoint.port(),
+            shell::quote(format_args!("//{}/{name}", endpoint.ip()))
+        ));
+        Ok(ActiveShare { name, folder, server: Some(samba), _claims: claims })
     }
 }
 
-fn config_section(name: &str, folder: &Path) -> Result<String> {
-    let folder = folder.display().to_string();
-    // In smb.conf, `%` starts a variable.
-    if folder.contains(|ch: char| ch == '%' || ch.is_control()) {
-        let text = format!(
-            "{folder} has a character that Samba does not allow in a path; rename the folder"
-        );
-        return Err(Error::new(win32::ERROR_INVALID_NAME, text));
+/// With ShareSubDirs, the name and the path of each subfolder's share.
+fn subshares(settings: &Settings, folder: &Path) -> Result<Vec<(String, PathBuf)>> {
+    let mut shares = Vec::new();
+    if settings.share_sub_dirs {
+        let suffix = if settings.hide_sub_dir_shares { "$" } else { "" };
+        for entry in std::fs::read_dir(folder)?.flatten().filter(|entry| entry.path().is_dir()) {
+            if let Ok(name) = check_name(&format!("{}{suffix}", entry.file_name().display())) {
+                shares.push((name, entry.path()));
+            }
+        }
     }
-    Ok(format!("[{name}]\npath = {folder}\nread only = no\n"))
+    shares.sort();
+    Ok(shares)
+}
+
+fn config_section(name: &str, folder: &Path, settings: &Settings) -> Result<String> {
+    let path = folder.to_str().ok_or_else(|| {
+        Error::new(
+            win32::ERROR_INVALID_NAME,
+            format!("{} is not UTF-8; rename the folder", folder.display()),
+        )
+    })?;
+    let mut lines =
+        vec![Line::Section(name), Line::Setting("path", path), Line::Setting("read only", "no")];
+
+    // These two are not for the shares of subfolders.
+    let max_users = settings.max_users.to_string();
+    if name == settings.share_name.trim() {
+        lines.push(Line::Comment(&settings.remark));
+        lines.extend(
+            (settings.max_users != NO_LIMIT)
+                .then_some(Line::Setting("max connections", &max_users)),
+        );
+    }
+    samba_config::write(lines)
 }
 
 fn check_name(name: &str) -> Result<String> {
@@ -218,20 +239,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_and_paths_that_samba_would_misread_are_refused() {
+    fn names_that_samba_would_misread_are_refused() {
         for good in ["data", "My Files", "hidden$", " x "] {
             assert_eq!(check_name(good).expect(good), good.trim());
         }
         for bad in ["", "a/b", "a]b", "a\nb", "%U", "global", "ipc$", &"x".repeat(81)] {
             assert_eq!(check_name(bad).expect_err(bad).code, win32::ERROR_INVALID_NAME);
         }
-        assert!(
-            config_section("x", Path::new("/srv/%20")).is_err()
-                && config_section("x", Path::new("/srv/a\nb")).is_err()
-        );
-        assert_eq!(
-            config_section("x", Path::new("/srv/a b")).expect("valid"),
-            "[x]\npath = /srv/a b\nread only = no\n"
-        );
     }
 }

@@ -100,7 +100,8 @@ impl GenericService {
         let with_context = |failure: Error| {
             open_failure(failure.code.get(), format!("{}: {}", file.display(), failure.message))
         };
-        let text = std::fs::read_to_string(&file).map_err(|error| with_context(error.into()))?;
+        let text = wolfden_text::read(&file, wolfden_text::MAX_SMALL_FILE_BYTES)
+            .map_err(|error| with_context(error.into()))?;
         let service = service_unit::parse_unit(&text).map_err(with_context)?;
         if !service.ignored_keys.is_empty() {
             let keys = service.ignored_keys.join(", ");

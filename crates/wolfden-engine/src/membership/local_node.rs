@@ -15,6 +15,7 @@ use wolfden_api::codes::events::{
     EVENT_LOCAL_NODE_QUARANTINED, MM_EVENT_ARBITRATION_FAILED, NM_EVENT_CLUSTER_FAILED_TO_FORM,
     SERVICE_NO_CONNECTIVITY, SERVICE_NO_NETWORK_CONNECTIVITY, SERVICE_TCP_CONNECTION_FAILURE,
 };
+use wolfden_api::shell;
 use wolfden_api::{Level, Millis, Operation, Time};
 
 use crate::consensus::proposals::PendingRequests;
@@ -291,7 +292,7 @@ impl LocalMembership {
         notice.reasons.extend(reason.map(str::to_owned));
         notice.reasons.extend([
             "on Windows, the service exits when it loses quorum".to_owned(),
-            format!("to start it now: cluster node start {name}"),
+            format!("to start it now: cluster node start {}", shell::quote(&name)),
         ]);
         out.notice(notice);
     }

@@ -85,7 +85,7 @@ const TABLE: &[Message] = &[
         {until}: it left the membership {count} times within an hour."),
     row(events::CLUSTER_NODE_ENTERED_ISOLATED_STATE, Warning, Rgp, NODE, "Cluster node '{node}' has entered the isolated state."),
     row(events::EVENT_JOINING_NODE_QUARANTINED, Warning, Node, NODE, "Node '{node}' is in \
-        quarantine and may not join (cluster node start {node} --clear-quarantine)."),
+        quarantine and may not join (cluster node start {quoted node} --clear-quarantine)."),
     row(events::EVENT_LOCAL_NODE_QUARANTINED, Error, Node, None, "This node is in quarantine {until}, and will not join until then."),
     row(events::EVENT_NODE_DRAIN_FAILED, Error, Rcm, NODE, "The drain of node '{node}' failed; roles remaining: {detail}."),
     row(events::CLUSTER_NODE_EXITED_ISOLATED_STATE, Information, Rgp, NODE, "Cluster node '{node}' has left the isolated state."),
@@ -139,12 +139,16 @@ impl Message {
         self.value(name, parameters).cloned().map(kind)
     }
 
-    /// Fills in the template. `None` if a parameter is missing.
+    /// Fills in the template, where `{quoted NAME}` is for a shell. `None` if a parameter is missing.
     pub(crate) fn format(&self, parameters: &[String]) -> Option<String> {
         let mut sentence = String::new();
         for (index, part) in self.template.split(['{', '}']).enumerate() {
             let is_literal = index % 2 == 0;
-            sentence += if is_literal { part } else { self.value(part, parameters)? };
+            match part.strip_prefix("quoted ") {
+                _ if is_literal => sentence += part,
+                Some(name) => sentence += &wolfden_api::shell::quote(self.value(name, parameters)?),
+                None => sentence += self.value(part, parameters)?,
+            }
         }
         Some(sentence)
     }

@@ -12,6 +12,7 @@ use std::cmp::Ordering;
 
 use serde::Serialize;
 use wolfden_api::Witness;
+use wolfden_api::shell;
 
 use super::VotesError;
 use super::layout::Layout;
@@ -303,7 +304,8 @@ fn changes(from: &Layout, to: &Layout) -> Vec<String> {
         let verb = if node.has_weight { "Give a vote to" } else { "Remove the vote from" };
         let name = &node.name;
         changes.push(format!(
-            "{verb} {name}: cluster node properties {name} NodeWeight={}",
+            "{verb} {name}: cluster node properties {} NodeWeight={}",
+            shell::quote(name),
             u8::from(node.has_weight)
         ));
     }

@@ -465,7 +465,7 @@ pub fn parse_with(text: &str, loader: Option<&ClusterLoader>) -> Result<Script, 
                     kind,
                 }));
             }
-            Err(error) => failures.push(error.at_line(line)),
+            Err(error) => failures.push(error.at_line(line, code)),
         }
     }
 
@@ -611,7 +611,7 @@ pub fn parse_steps(line: &str, names: Names) -> Result<Vec<Step>, Failure> {
 
     let mut has_begun = true;
     let parsed = parse_step(strip_comment(line), &mut symbols, &mut has_begun)
-        .map_err(|error| error.at_line(1))?;
+        .map_err(|error| error.at_line(1, line))?;
     let parsed = parsed.expect("a declaration is refused after 'begin'");
 
     let mut steps = vec![Step { line: 1, text: line.to_owned(), kind: parsed.kind }];

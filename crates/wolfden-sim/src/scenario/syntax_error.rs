@@ -1,13 +1,13 @@
 //! What can be wrong with a line of a scenario.
 
-use wolfden_api::{Millis, ParseWindowsVersionError};
+use wolfden_api::{Millis, ParseWindowsVersionError, lookalikes};
 use wolfden_engine::LayoutError;
 use wolfden_engine::state::properties::ParseTimingError;
 use wolfden_view::admin_command::CommandError;
 
 use super::Failure;
 use super::parse::{operation_verbs, suggest_verb};
-use super::tokens::MAX_TOKEN_BYTES;
+use super::tokens::MAX_TOKEN_CHARS;
 
 /// A syntax error and its column, from 1.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -17,8 +17,18 @@ pub(super) struct ParseError {
 }
 
 impl ParseError {
-    pub(super) fn at_line(&self, line: usize) -> Failure {
-        Failure { line, column: Some(self.column), text: self.kind.to_string() }
+    /// `code` is the text of the line.
+    pub(super) fn at_line(&self, line: usize, code: &str) -> Failure {
+        let message = self.kind.to_string();
+        let suspects: String =
+            code.chars().filter(|c| !c.is_ascii() && message.contains(*c)).collect();
+        let is_unclosed = matches!(self.kind, SyntaxError::UnclosedQuote);
+        let advice = if is_unclosed {
+            lookalikes::advice_for_syntax(code)
+        } else {
+            lookalikes::advice(&suspects)
+        };
+        Failure { line, column: Some(self.column), text: lookalikes::append(message, advice) }
     }
 }
 
@@ -29,7 +39,7 @@ pub(super) enum SyntaxError {
     UnclosedQuote,
     #[error("unclosed bracket")]
     UnclosedBracket,
-    #[error("the word that begins with '{start}' is longer than {MAX_TOKEN_BYTES} bytes")]
+    #[error("the word that begins with '{start}' is longer than {MAX_TOKEN_CHARS} characters")]
     TokenTooLong { start: String },
     #[error("{expected} is expected")]
     Missing { expected: String },

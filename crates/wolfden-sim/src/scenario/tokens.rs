@@ -1,5 +1,6 @@
 //! Splits a line into tokens and consumes them in order, with errors that say what was expected.
 
+use wolfden_api::lookalikes::is_curly_quote;
 use wolfden_api::rpc::Kind;
 use wolfden_api::{Millis, Witness};
 use wolfden_engine::state::properties::Profile;
@@ -8,7 +9,7 @@ use super::CORE_GROUPS;
 use super::syntax_error::{ParseError, SyntaxError};
 use crate::fault::Call;
 
-pub(super) const MAX_TOKEN_BYTES: usize = 512;
+pub(super) const MAX_TOKEN_CHARS: usize = 512;
 /// The longest duration that a line can name: two days.
 pub(super) const MAX_DURATION: Millis = Millis(48 * 3_600_000);
 
@@ -253,12 +254,19 @@ impl Tokens {
                 if in_quotes { SyntaxError::UnclosedQuote } else { SyntaxError::UnclosedBracket };
             return Err(ParseError { column: open_column, kind });
         }
-        if let Some(long) = tokens.iter().find(|w| w.text.len() > MAX_TOKEN_BYTES) {
+        if let Some(long) = tokens.iter().find(|w| w.text.chars().count() > MAX_TOKEN_CHARS) {
             let start: String = long.text.chars().take(20).collect();
             return Err(ParseError {
                 column: long.column,
                 kind: SyntaxError::TokenTooLong { start },
             });
+        }
+
+        // Such a word would otherwise become a name, with its quotation marks.
+        if let Some(curly) = tokens.iter().find(|w| !w.quoted && w.text.starts_with(is_curly_quote))
+        {
+            let kind = SyntaxError::TrailingToken { found: curly.text.clone() };
+            return Err(ParseError { column: curly.column, kind });
         }
 
         let error_column = tokens.first().map_or(1, |w| w.column);
@@ -288,8 +296,9 @@ impl Tokens {
         }
         let Some(completions) = &mut self.completions else { return };
 
-        let quote =
-            |word: &str| if word.contains(' ') { format!("\"{word}\"") } else { word.to_owned() };
+        let quote = |word: &str| {
+            if word.contains([' ', '"', '#']) { quote_name(word) } else { word.to_owned() }
+        };
         completions.extend(words.into_iter().map(quote));
     }
 

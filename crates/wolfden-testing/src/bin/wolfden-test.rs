@@ -33,7 +33,7 @@ fn main() -> ExitCode {
 
     let mut worst = Verdict::Passed;
     for file in &options.scenarios {
-        let text = match std::fs::read_to_string(file) {
+        let text = match wolfden_text::read(file, wolfden_sim::scenario::MAX_SCENARIO_BYTES) {
             Ok(text) => text,
             Err(error) => return file_error(&format!("{}: {error}", file.display())),
         };

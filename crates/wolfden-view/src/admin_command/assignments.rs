@@ -10,11 +10,15 @@ use wolfden_engine::state::{ClusterState, properties};
 
 use crate::request::JsonProperties;
 use crate::role::FieldView;
-use crate::values::{from_json_lenient, parse_type_name, parse_value, to_json};
+use crate::values::{
+    check_stated_type, from_json_lenient, parse_type_name, parse_value, split_type, to_json,
+    with_type,
+};
 
 type Result<T> = std::result::Result<T, Refusal>;
 
 /// One `NAME[:TYPE]=VALUE` argument.
+#[derive(Clone, Copy)]
 struct Assignment<'a> {
     name: &'a str,
     /// The type given after the name, if any.
@@ -72,6 +76,7 @@ fn parse(arg: &str) -> Result<Assignment<'_>> {
 pub fn parse_common(kind: Kind, args: &[String]) -> Result<JsonProperties> {
     parse_all(args, |a| {
         let declared = properties::find(kind, a.name).map(|p| p.kind);
+        check_type(a, declared)?;
         // An unknown property is sent as text; the cluster's refusal lists the known ones.
         convert(a, a.kind.or(declared).unwrap_or(ValueType::SZ))
     })
@@ -84,7 +89,7 @@ pub fn parse_common(kind: Kind, args: &[String]) -> Result<JsonProperties> {
 /// An argument is malformed or repeated.
 pub fn parse_private(args: &[String]) -> Result<JsonProperties> {
     parse_all(args, |a| match a.kind {
-        Some(kind) => convert(a, kind),
+        Some(kind) => Ok(with_type(kind, convert(a, kind)?)),
         None => Ok(Json::from(a.text)),
     })
 }
@@ -98,11 +103,17 @@ fn parse_all(
         let assignment = parse(arg)?;
         let value =
             if assignment.text.is_empty() { Json::Null } else { convert_value(&assignment)? };
-        if members.insert(assignment.name.to_owned(), value).is_some() {
+        if members.keys().any(|name| wolfden_api::names::same(name, assignment.name)) {
             return Err(invalid(format!("'{}' is set twice.", assignment.name)));
         }
+        members.insert(assignment.name.to_owned(), value);
     }
     Ok(members)
+}
+
+fn check_type(assignment: &Assignment<'_>, declared: Option<ValueType>) -> Result<()> {
+    let types = assignment.kind.zip(declared);
+    types.map_or(Ok(()), |(stated, declared)| check_stated_type(assignment.name, stated, declared))
 }
 
 fn convert(assignment: &Assignment<'_>, kind: ValueType) -> Result<Json> {
@@ -140,7 +151,7 @@ pub(super) fn set_private(
     let json = parse_private(args)?;
     let mut values = Vec::new();
     for arg in args {
-        let Assignment { name, kind: given, text } = parse(arg)?;
+        let assignment @ Assignment { name, kind: given, text } = parse(arg)?;
         let field = table.iter().find(|field| wolfden_api::names::same(&field.name, name));
         let declared = field.and_then(|field| parse_type_name(&field.kind).ok());
         let stored = state.hive.value(&object.parameters_key(), name).map(|value| value.kind);
@@ -148,12 +159,13 @@ pub(super) fn set_private(
         let is_number = text.parse::<u32>().is_ok_and(|number| number.to_string() == *text);
         let guessed = if is_number { ValueType::DWORD } else { ValueType::SZ };
 
-        let kind = declared.or(stored).or(given).unwrap_or(guessed);
+        check_type(&assignment, declared)?;
+        let kind = declared.or(given).or(stored).unwrap_or(guessed);
         let choice = field
             .iter()
             .flat_map(|field| &field.choices)
             .find(|choice| wolfden_api::names::same(&choice.name, text));
-        let json = choice.map_or(&json[name], |choice| &choice.value);
+        let json = choice.map_or(split_type(&json[name])?.1, |choice| &choice.value);
         let value = (!text.is_empty()).then(|| from_json_lenient(name, kind, json));
         values.push((name.to_owned(), value.transpose()?));
     }
@@ -189,14 +201,23 @@ mod tests {
         let private =
             |arg: &str| parse_private(&to_strings(&[arg])).ok().map(|values| json!(values));
         assert_eq!(private("Port=80"), Some(json!({ "Port": "80" })));
-        assert_eq!(private("Port:DWORD=80"), Some(json!({ "Port": 80 })));
+        assert_eq!(
+            private("Port:DWORD=80"),
+            Some(json!({ "Port": { "Type": "REG_DWORD", "Value": 80 } }))
+        );
         assert_eq!(private("Path=c:\\x:y"), Some(json!({ "Path": "c:\\x:y" })));
         assert_eq!(private("odd:name=1"), Some(json!({ "odd:name": "1" })));
     }
 
     #[test]
     fn malformed_assignment_is_refused() {
-        for bad in [&["Priority"][..], &["=1"], &["Priority=high"], &["Priority=1", "Priority=2"]] {
+        for bad in [
+            &["Priority"][..],
+            &["=1"],
+            &["Priority=high"],
+            &["Priority=1", "priority=2"],
+            &["Description:BINARY=00ff"],
+        ] {
             assert!(parse_common(Kind::Group, &to_strings(bad)).is_err(), "{bad:?}");
         }
     }

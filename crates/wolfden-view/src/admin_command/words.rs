@@ -14,21 +14,7 @@ impl CommandLine {
     /// The command for a POSIX shell or a scenario.
     #[must_use]
     pub fn line(&self) -> String {
-        // `shlex` would also quote every NAME=VALUE, and would refuse a NUL instead of showing the
-        // command.
-        let quote = |word: String| {
-            let has_no_special =
-                word.chars().all(|c| c.is_ascii_alphanumeric() || "_.:/@%+,=-".contains(c));
-            if has_no_special && !word.is_empty() && !word.starts_with('=') {
-                word
-            } else if word.contains(['"', '\\', '$', '`', '!']) {
-                format!("'{}'", word.replace('\'', "'\\''"))
-            } else {
-                format!("\"{word}\"")
-            }
-        };
-
-        format!("cluster {}", self.words().into_iter().map(quote).collect::<Vec<_>>().join(" "))
+        format!("cluster {}", wolfden_api::shell::join(self.words()))
     }
 
     /// The arguments of the program `cluster`. [`CommandLine::parse`] is the reverse.

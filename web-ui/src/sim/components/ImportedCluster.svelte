@@ -40,12 +40,12 @@
     </p>{:else if result === null}<p role="status">Reading…</p>{/if}
   {#if result?.Log != null}<HistoryReport data={result.Log} />{/if}
   {#if result !== null && result.Findings.length > 0}
-    <details>
+    <details open={result.Log === null}>
       <summary>Assumptions and skipped items ({result.Findings.length})</summary>
       <ul>
         {#each result.Findings as finding, i (i)}<li>
-            <b>{finding.mark}</b>
-            {finding.what}: <span>{finding.why}</span>
+            <b>{finding.Mark}</b>
+            {finding.What}: <span>{finding.Why}</span>
           </li>{/each}
       </ul>
     </details>

@@ -21,9 +21,9 @@ pub(super) fn to_request(account: StorageAccount) -> Result<CloudWitness> {
 
 fn read_key(file: &Path) -> Result<String> {
     let text = if file == Path::new("-") {
-        std::io::read_to_string(std::io::stdin())
+        wolfden_text::read_stream(std::io::stdin(), wolfden_text::MAX_SMALL_FILE_BYTES)
     } else {
-        std::fs::read_to_string(file)
+        wolfden_text::read(file, wolfden_text::MAX_SMALL_FILE_BYTES)
     };
     // The error omits the file name, in case the user passed the key itself to this option.
     Ok(text.context("cannot read the file specified by --access-key-file")?.trim().to_owned())

@@ -9,6 +9,7 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use anyhow::{Result, bail};
 use serde_json::json;
+use wolfden_api::shell;
 use wolfden_os::scratch_dir::ScratchDir;
 use wolfden_scaffold::{File, Language, Names, project, sdk};
 
@@ -82,7 +83,7 @@ fn create(options: &NewType, sdk_parent: &Path, is_json: bool, out: &mut dyn Wri
         false => format!(
             "Created the resource type {}. To test it, run:\n  cd {} && {test}",
             names.display,
-            folder.display()
+            shell::quote(folder.display())
         ),
     };
     writeln!(out, "{output}").map_err(output_closed)?;

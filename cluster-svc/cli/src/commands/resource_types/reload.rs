@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use anyhow::Result;
+use wolfden_api::shell;
 use wolfden_view::LibraryView;
 use wolfden_view::admin_command::AdminCommand;
 
@@ -70,8 +71,9 @@ fn version_warnings(libraries: &[LibraryView], type_name: Option<&str>) -> Strin
         });
         let locations = locations.collect::<Vec<_>>().join(", ");
         text.push_str(&format!(
-            "Warning: {name}: {problem} ({locations}). Run `cluster restype reload \"{name}\"` to \
-             load the newest version.\n"
+            "Warning: {name}: {problem} ({locations}). Run `cluster restype reload {}` to \
+             load the newest version.\n",
+            shell::quote(name)
         ));
     }
     text

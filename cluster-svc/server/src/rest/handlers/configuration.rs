@@ -99,9 +99,8 @@ pub(in crate::rest) async fn apply(
     // Planning a large document is slow and must not stall the async runtime.
     let planned = tokio::task::spawn_blocking(move || {
         let _permit = permit;
-        let text = std::str::from_utf8(&bytes)
-            .map_err(|e| invalid_document(&format!("the document is not UTF-8: {e}")))?;
-        let document = Document::parse(text).map_err(|e| invalid_document(&e.to_string()))?;
+        let text = wolfden_text::decode(&bytes).map_err(|e| invalid_document(&e.to_string()))?;
+        let document = Document::parse(&text).map_err(|e| invalid_document(&e.to_string()))?;
         let mut plan = plan(&state, &document, query.exact);
         if plan.problems.is_empty() {
             plan.problems = document.unfilled_references("only a lab can provide one");

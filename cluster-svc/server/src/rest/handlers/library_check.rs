@@ -6,6 +6,7 @@
 
 use wolfden_api::Refusal;
 use wolfden_api::codes::win32;
+use wolfden_api::shell;
 use wolfden_view::request::{ArbitrationTest, LibraryCheck};
 
 use crate::http::error::ApiError;
@@ -16,8 +17,8 @@ pub(in crate::rest) async fn refuse(JsonBody(check): JsonBody<LibraryCheck>) -> 
     let verb = if check.test { "test" } else { "inspect" };
     let text = format!(
         "Only a lab runs programs for its dashboard. On a machine that has the library: cluster \
-         dll {verb} LIBRARY --type '{}' --json",
-        check.resource_type
+         dll {verb} LIBRARY --type {} --json",
+        shell::quote(&check.resource_type)
     );
     Refusal::new(win32::ERROR_NOT_SUPPORTED, text).into()
 }
@@ -28,8 +29,8 @@ pub(in crate::rest) async fn refuse_arbitration_test(
 ) -> ApiError {
     let text = format!(
         "Only a lab runs programs for its dashboard. On a machine that has the library: cluster \
-         arbitration test LIBRARY --type '{}'",
-        test.resource_type
+         arbitration test LIBRARY --type {}",
+        shell::quote(&test.resource_type)
     );
     Refusal::new(win32::ERROR_NOT_SUPPORTED, text).into()
 }

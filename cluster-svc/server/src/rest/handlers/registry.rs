@@ -144,14 +144,9 @@ pub(in crate::rest) async fn post(
 
 async fn read_reg_text(request: Request) -> ApiResult<Batch> {
     let bytes = read_body(request, MAX_IMPORT_BYTES).await?;
-    let text = std::str::from_utf8(&bytes).map_err(|e| {
-        Refusal::new(
-            win32::ERROR_INVALID_DATA,
-            format!("The text is not UTF-8: {e}. Save it as UTF-8."),
-        )
-    })?;
-    Ok(reg_text::import(text)
-        .map_err(|e| Refusal::new(win32::ERROR_INVALID_DATA, to_sentence(&e.to_string())))?)
+    let invalid = |reason: String| Refusal::new(win32::ERROR_INVALID_DATA, to_sentence(&reason));
+    let text = wolfden_text::decode(&bytes).map_err(|e| invalid(e.to_string()))?;
+    Ok(reg_text::import(&text).map_err(|e| invalid(e.to_string()))?)
 }
 
 /// Applies an import, or in a dry run reports what it would change.

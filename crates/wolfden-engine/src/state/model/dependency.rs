@@ -170,6 +170,25 @@ pub fn check_dependency_graph(
     Ok(())
 }
 
+/// The first of a group's resources whose expression [`check_dependency_graph`] would refuse, if they
+/// were set in this order. It needs one check if there is none.
+#[must_use]
+pub fn first_refused(expressions: &[(Guid, Expression)]) -> Option<(Guid, Refusal)> {
+    let check_through = |last: usize| {
+        let (dependent, expression) = &expressions[last];
+        check_dependency_graph(
+            *dependent,
+            expression,
+            &expressions[..last].iter().cloned().collect(),
+        )
+    };
+    check_through(expressions.len().checked_sub(1)?).err()?;
+
+    let indexes = Vec::from_iter(0..expressions.len());
+    let first = indexes.partition_point(|last| check_through(*last).is_ok());
+    Some((expressions[first].0, check_through(first).err()?))
+}
+
 struct Parser<'a> {
     text: &'a str,
     offset: usize,

@@ -8,6 +8,7 @@
 //! such a node stops whatever it runs and reports that, and its groups move.
 
 use wolfden_api::codes::events::EVENT_NODE_QUARANTINED;
+use wolfden_api::shell;
 use wolfden_api::{Level, Millis, NodeId, Refusal, Time};
 
 use crate::Component;
@@ -59,7 +60,10 @@ impl ClusterState {
         ]);
         notice.reasons = vec![
             format!("QuarantineThreshold is {threshold}"),
-            format!("cluster node start {name} --clear-quarantine lets it rejoin immediately"),
+            format!(
+                "cluster node start {} --clear-quarantine lets it rejoin immediately",
+                shell::quote(&name)
+            ),
         ];
     }
 

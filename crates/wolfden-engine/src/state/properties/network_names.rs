@@ -44,6 +44,26 @@ impl ClusterState {
         batch
     }
 
+    /// If `values` give a network name both names, and neither follows from the other: one write of
+    /// the two, which keeps both.
+    #[must_use]
+    pub fn unrelated_network_names(
+        &self,
+        object: &Object,
+        values: &[(String, Option<Value>)],
+    ) -> Option<Batch> {
+        let Object::Resource(id) = object else { return None };
+        let given =
+            |property| values.iter().find(|(name, _)| same(name, property))?.1.as_ref()?.as_sz();
+        let (name, dns_name) = given(NAME).zip(given(DNS_NAME))?;
+
+        let is_unrelated = !name.is_empty() && !dns_name.is_empty() && name != dns_name;
+        (is_unrelated && self.resources.get(id)?.config.class.is_name()).then(|| {
+            let batch = Batch::at(object.parameters_key());
+            batch.set_value(NAME, Value::sz(&name)).set_value(DNS_NAME, Value::sz(&dns_name))
+        })
+    }
+
     /// The network names whose private `property` is set or deleted by `changes`.
     fn network_names_with_written(&self, property: &str, changes: &[Change]) -> BTreeSet<Guid> {
         let mut ids = BTreeSet::new();

@@ -77,7 +77,8 @@ fn fault_line(command: &AdminCommand, symbols: &SymbolTable) -> Option<String> {
             let names =
                 [symbols.nodes.to_vec(), symbols.networks.to_vec(), symbols.sites.sites().to_vec()]
                     .concat();
-            let quote = |word: &String| match names.contains(word) {
+            let quote = |word: &String| match names.contains(word) || word.contains([' ', '"', '#'])
+            {
                 true => quote_name(word),
                 false => word.clone(),
             };

@@ -8,7 +8,8 @@ use wolfden_api::rpc::Kind;
 
 use crate::state::kind_label_and_code;
 
-/// Maximum number of rows; further items are only counted.
+/// Maximum number of rows; further items are only counted. Those that are left out have as many rows
+/// of their own, so that a report never hides that there are any.
 const MAX_ROWS: usize = 1_000;
 /// Maximum number of differences listed for one item.
 const MAX_DIFFERENCES: usize = 12;
@@ -104,7 +105,12 @@ impl ImportReport {
             ImportOutcome::Changed => self.changed += 1,
             ImportOutcome::LeftOut => self.skipped += 1,
         }
-        if self.rows.len() < MAX_ROWS {
+        let count = if outcome == ImportOutcome::LeftOut {
+            self.skipped
+        } else {
+            self.created + self.changed
+        };
+        if count <= MAX_ROWS {
             self.rows.push(ImportRow { outcome, item, detail });
         }
     }
