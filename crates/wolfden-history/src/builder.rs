@@ -79,6 +79,14 @@ struct Source {
 }
 
 impl HistoryBuilder {
+    /// For a cluster with roles that no record will mention: its headlines do not count the roles.
+    #[must_use]
+    pub fn with_unseen_roles() -> HistoryBuilder {
+        let mut builder = HistoryBuilder::default();
+        builder.base.fold.has_unseen_roles = true;
+        builder
+    }
+
     /// Adds a record.
     pub fn add(&mut self, record: Record) {
         // A node's records since its last answer are lost when it exits, and cannot be fetched

@@ -51,6 +51,8 @@ pub(super) struct HistoryState {
     pub(super) nodes: BTreeMap<String, NodeTrack>,
     pub(super) roles: BTreeMap<Guid, RoleTrack>,
     pub(super) counts: RoleCounts,
+    /// Whether the cluster has roles that no record mentions.
+    pub(super) has_unseen_roles: bool,
     /// Includes former names, which the steps of earlier incidents still use.
     pub(super) system_names: SystemNames,
     /// By resource: the nodes that have last reported it as not stopped.

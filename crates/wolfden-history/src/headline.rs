@@ -191,7 +191,7 @@ impl HistoryState {
         details.extend(self.surviving_resources());
         details.extend(self.paused_owners().or_else(|| self.roles_without_host()));
         details.extend(self.unknown_nodes());
-        if needs_counts {
+        if needs_counts && !self.has_unseen_roles {
             details.extend(self.role_counts());
         }
         details.extend(self.chance_of_witness(votes).or_else(|| spare_votes(votes)));

@@ -223,6 +223,11 @@ impl<'a> Converter<'a> {
         };
 
         converter.set_initial_roles(imported);
+        let is_unseen =
+            |role: &&str| !converter.roles.contains_key(role) && !CORE_GROUP_NAMES.contains(role);
+        if converter.role_of.values().any(is_unseen) {
+            converter.builder = HistoryBuilder::with_unseen_roles();
+        }
         converter.set_initial_members(imported);
         converter.record_membership();
         for name in converter.roles.keys().copied().collect::<Vec<_>>() {

@@ -217,3 +217,15 @@ fn a_loss_of_quorum_names_no_node_that_the_log_does_not() {
         history.incidents
     );
 }
+
+#[test]
+fn roles_are_not_counted_if_the_log_shows_only_some_of_them() {
+    let counts_roles = |files: &[&str]| {
+        let history = log_history(&import(files, false)).expect("events").history;
+        serde_json::to_string(&history.headlines).expect("JSON").contains("The only role")
+    };
+    let other_role = "PS C:\\> Get-ClusterResource\nName State  OwnerGroup ResourceType\n\
+                      ---- -----  ---------- ------------\nApp          Other      Generic Service\n";
+    assert!(counts_roles(&[FAILOVER]));
+    assert!(!counts_roles(&[FAILOVER, other_role]));
+}

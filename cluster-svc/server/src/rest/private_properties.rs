@@ -440,14 +440,18 @@ pub(super) async fn set(
 ) -> ApiResult<Option<String>> {
     let read_stored = || api.read_state(|context| stored(context.state, object));
     let described = describe(api, object, hop).await?;
-    let declared = Vec::from_iter(described.iter().map(|description| description.name.clone()));
     let before = read_stored().await?;
     let mut descriptions = merge_stored(described, &before);
     // A stated type replaces one that a value has only because it was stored so.
     let is_typed =
         |name: &str| properties.iter().any(|(given, json)| json.is_object() && same(given, name));
+    let is_only_stored = |description: &Description| {
+        let stored = description.value.clone();
+        stored
+            .is_some_and(|value| *description == Description::from_value(&description.name, value))
+    };
     descriptions
-        .retain(|description| !is_typed(&description.name) || declared.contains(&description.name));
+        .retain(|description| !(is_typed(&description.name) && is_only_stored(description)));
 
     let entries = to_entries(properties, &descriptions)?;
     let state = api.backend.snapshot().await?.state;
