@@ -156,7 +156,7 @@ fn scenario_exit_code_reflects_the_verdict() {
         (&["run", "@/absent"], 2, "UNREADABLE @/absent\n    line 1: cannot be read: "),
         (&["run", "@"], 2, "line 1: this is a folder; specify files, such as @/*.scenario"),
         (&["run", "@/latin"], 2, "line 2: this is not UTF-8 text"),
-        (&["run", "@/long"], 2, "can have at most 67108864 bytes"),
+        (&["run", "@/long"], 2, "the limit is 64 MiB"),
         (&["check", "@/good", "@/wrong"], 0, "readable   @/good\nreadable   @/wrong\n"),
         (&["check", "@/nonsense"], 2, "UNREADABLE @/nonsense\n    line 1, column 1: 'jump'"),
         (&["check", "@/good", "--json"], 0, "\"Steps\":7"),

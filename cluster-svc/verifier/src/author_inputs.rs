@@ -449,7 +449,7 @@ mod tests {
             .map(|text| Property::parse(text).expect("valid"));
         assert!(
             hint_at_untyped_number(&arguments)
-                .is_some_and(|hint| hint.contains("'Lease:DWORD=45'"))
+                .is_some_and(|hint| hint.contains("--property Lease:DWORD=45."))
         );
         assert_eq!(hint_at_untyped_number(&arguments[..2]), None);
     }

@@ -1,7 +1,7 @@
 //! Console sessions and excerpts of logs, with everything else that gets pasted along.
 
 use wolfden_config::{Setting, Treatment};
-use wolfden_history::IncidentKind;
+use wolfden_history::{Claim, IncidentKind};
 use wolfden_import::{Imported, Source, log_history};
 
 use crate::console_output::{SESSION, TABLES};
@@ -222,10 +222,10 @@ fn a_loss_of_quorum_names_no_node_that_the_log_does_not() {
 fn roles_are_not_counted_if_the_log_shows_only_some_of_them() {
     let counts_roles = |files: &[&str]| {
         let history = log_history(&import(files, false)).expect("events").history;
-        serde_json::to_string(&history.headlines).expect("JSON").contains("The only role")
+        let mut claims = history.headlines.iter().flat_map(|headline| &headline.claims);
+        claims.any(|claim| matches!(claim, Claim::RoleCounts { .. }))
     };
-    let other_role = "PS C:\\> Get-ClusterResource\nName State  OwnerGroup ResourceType\n\
-                      ---- -----  ---------- ------------\nApp          Other      Generic Service\n";
-    assert!(counts_roles(&[FAILOVER]));
-    assert!(!counts_roles(&[FAILOVER, other_role]));
+    let log = FAILOVER.replace("farm", "RTL-SQL0");
+    assert!(counts_roles(&[&log]));
+    assert!(!counts_roles(&[&log, RETAIL]));
 }

@@ -619,7 +619,8 @@ fn type_that_needs_real_providers_is_sent_to_a_lab() {
         let only = ["--only", "online and offline"];
         let output = dll_test(&library, name, &[property], "needs-provider", &only);
         let text = combined_output(&output);
-        let advice = format!("cluster dll verifier '{name}' on");
+        let word = if name.contains(' ') { format!("\"{name}\"") } else { name.to_owned() };
+        let advice = format!("cluster dll verifier {word} on");
         assert_eq!(output.status.code(), Some(2), "{text}");
         assert!(text.contains(&advice) && !text.contains("FAILED"), "{text}");
     }
