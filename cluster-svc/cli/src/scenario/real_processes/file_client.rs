@@ -77,8 +77,8 @@ impl FileClient {
                 bail!(
                     "'{resource}' is online on {owner}, but its client has not succeeded within \
                      {DEFAULT_WAIT_S} seconds: {failure}. Check that the server listens on the \
-                     address and port that the client uses. To keep the cluster log with the \
-                     server's output, add --keep"
+                     address and port that the client uses, and that it can complete a request. \
+                     With --keep, its output remains in the lab's folder, in {owner}/log"
                 );
             }
             tokio::time::sleep(POLL_INTERVAL).await;
