@@ -1,5 +1,5 @@
-//! The characters that word processors and web pages put in place of ASCII. They are hard to see, so
-//! an error that one of them has caused names it.
+//! The characters that word processors and web pages put in place of typed ones. They are hard to
+//! see, so an error that one of them has caused names it.
 
 /// Whether this is a typographic quotation mark or apostrophe.
 #[must_use]
@@ -16,6 +16,7 @@ pub fn advice(text: &str) -> Option<String> {
             '“' | '”' | '„' => ("a curly quotation mark", "\""),
             '‐' | '‑' | '–' | '—' | '−' => ("a typographic dash", "- or --"),
             '\u{A0}' | '\u{202F}' => ("a no-break space", "a space"),
+            '\u{300}'..='\u{36F}' => ("a separate accent", "the accented letter as one character"),
             _ => return None,
         };
         Some(format!("'{letter}' is {name} (U+{:04X}), so type {plain} instead", u32::from(letter)))
@@ -63,6 +64,7 @@ mod tests {
         check("name = \"a”", Some("U+201D"));
         check("move \"a – b\" –wait", Some("U+2013"));
         check("name\u{A0}= 'a'", Some("U+00A0"));
+        check("Bu\u{308}ro = 1", Some("U+0308"));
         check("name = \"a – b\" 'Bob’s' # “c”", None);
     }
 }

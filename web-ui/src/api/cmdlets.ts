@@ -158,7 +158,9 @@ function translate(args: readonly string[]): string | undefined {
     if (bindings !== null)
       return cmdlet.replace(/\b[A-Z]{3,}\b(\.\.\.)?/g, (placeholder, _dots, offset: number) => {
         const isSelection = BEFORE_SELECTION.test(cmdlet.slice(0, offset));
-        return (bindings.get(placeholder) ?? []).map(isSelection ? quoteSelection : quote).join(',');
+        return (bindings.get(placeholder) ?? [])
+          .map(isSelection ? quoteSelection : quote)
+          .join(',');
       });
   }
   return undefined;

@@ -54,8 +54,8 @@ const POLL_INTERVAL: Timespec = Timespec { tv_sec: 0, tv_nsec: 50_000_000 };
 const REFRESH_INTERVAL: Duration = Duration::from_secs(2);
 /// Thousands of addresses can move at once, and their roles need the processor.
 const PAUSE_PER_ADDRESS: Duration = Duration::from_micros(100);
-/// How soon a running program sees an edit of this computer's files.
-const EDIT_INTERVAL: Duration = Duration::from_millis(250);
+/// How soon a running program sees an edit of this computer's files. Each look wakes every node.
+const EDIT_INTERVAL: Duration = Duration::from_millis(500);
 /// If the lab is killed, its nodes still need the switch while they take their roles offline.
 const MAX_LINGER: Duration = Duration::from_mins(1);
 const USER_NAMESPACE_RESTRICTION: &str = "/proc/sys/kernel/apparmor_restrict_unprivileged_userns";
