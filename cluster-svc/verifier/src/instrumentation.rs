@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use anyhow::{Result, anyhow, bail};
 use object::Object;
-use resmon::protocol::{GO_EXPORTS, HELLO_FRAMES};
+use resmon::protocol::{CALL_IS_ALIVE, GO_EXPORTS, HELLO_FRAMES};
 use wolfden_api::EntryPointKind;
 use wolfden_instrumentation::protocol::{
     Activity, Command, FRAMES, Fault, Finding, Holding, Kind, Message, Process, Progress,
@@ -164,7 +164,8 @@ impl Harness {
             let threads = harness.activity()?.threads;
             Ok(!threads.iter().any(|thread| thread.stack.is_from(EntryPointKind::IsAlive)))
         })?;
-        self.looks_alive(id)
+        // A late failure fails both polls. LooksAlive alone only makes the monitor ask IsAlive.
+        Ok(self.looks_alive(id)? || self.poll(id, CALL_IS_ALIVE)?)
     }
 
     /// Waits, for a limited time, until each of the library's threads has blocked or exited.

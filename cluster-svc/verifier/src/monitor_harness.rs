@@ -364,13 +364,17 @@ impl Harness {
     /// online.
     pub(super) fn is_alive(&mut self, id: u128) -> Result<bool> {
         let began = std::time::Instant::now();
-        let (_, output) = self.control(id, CALL_IS_ALIVE, &[])?;
-        Ok(output.iter().any(|byte| *byte != 0) && self.finish_health_check(id, began)?)
+        Ok(self.poll(id, CALL_IS_ALIVE)? && self.finish_health_check(id, began)?)
     }
 
     /// Like [`Harness::is_alive`].
     pub(super) fn looks_alive(&mut self, id: u128) -> Result<bool> {
-        let (_, output) = self.control(id, CALL_LOOKS_ALIVE, &[])?;
+        self.poll(id, CALL_LOOKS_ALIVE)
+    }
+
+    /// What the health check with this control code returns.
+    pub(super) fn poll(&mut self, id: u128, code: u32) -> Result<bool> {
+        let (_, output) = self.control(id, code, &[])?;
         Ok(output.iter().any(|byte| *byte != 0))
     }
 
