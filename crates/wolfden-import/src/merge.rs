@@ -22,17 +22,6 @@ use super::snapshot::Snapshot;
 /// The type of a resource whose type no file gives.
 pub(super) const UNKNOWN_TYPE: &str = "Unknown";
 
-const NAMED_KINDS: [Kind; 8] = [
-    Kind::Node,
-    Kind::Group,
-    Kind::Resource,
-    Kind::ResourceType,
-    Kind::Network,
-    Kind::NetInterface,
-    Kind::GroupSet,
-    Kind::AffinityRule,
-];
-
 /// Everything that was read from the inputs so far.
 #[derive(Debug, Default)]
 pub(super) struct MergedInput {
@@ -120,7 +109,7 @@ impl MergedInput {
 
     /// Makes every object in the hive known by its present name.
     pub(super) fn index_names(&mut self) {
-        for kind in NAMED_KINDS {
+        for kind in Kind::NAMED {
             let ids = ids_and_names(&self.hive, kind).into_iter().rev();
             self.ids.entry(kind).or_default().extend(ids.map(|(id, name)| (fold(&name), id)));
         }

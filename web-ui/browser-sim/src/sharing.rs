@@ -18,17 +18,6 @@ use wolfden_config::secrecy_of_value;
 use wolfden_engine::state::ClusterState;
 use wolfden_view::simulation::{Conditions, decode_state, encode_state};
 
-const OBJECT_KINDS: [Kind; 8] = [
-    Kind::Node,
-    Kind::Group,
-    Kind::Resource,
-    Kind::ResourceType,
-    Kind::Network,
-    Kind::NetInterface,
-    Kind::GroupSet,
-    Kind::AffinityRule,
-];
-
 /// A copy that other people may see.
 #[derive(Serialize)]
 #[serde(rename_all = "PascalCase")]
@@ -86,7 +75,7 @@ fn drop_values(state: &mut ClusterState, dropped: &mut BTreeSet<String>) -> Resu
 fn is_the_clusters_own(path: &str) -> bool {
     match path.split('\\').collect::<Vec<&str>>()[..] {
         [top] => top.is_empty() || same(top, "Quorum"),
-        [top, _] => OBJECT_KINDS.iter().any(|kind| same(folder(*kind), top)),
+        [top, _] => Kind::NAMED.iter().any(|kind| same(folder(*kind), top)),
         _ => false,
     }
 }

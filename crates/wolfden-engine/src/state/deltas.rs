@@ -16,18 +16,6 @@ use super::model::cluster_state::{ClusterState, DrainStatus, ResourceState};
 use super::model::group_state::GroupState;
 use crate::{Change, Notice};
 
-/// The kinds of objects that have a folder in the registry.
-pub(super) const KINDS: [Kind; 8] = [
-    Kind::Node,
-    Kind::Group,
-    Kind::Resource,
-    Kind::ResourceType,
-    Kind::Network,
-    Kind::NetInterface,
-    Kind::GroupSet,
-    Kind::AffinityRule,
-];
-
 /// The cluster before and after a command.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Update {
@@ -304,7 +292,7 @@ pub(super) fn classify_key(path: &str) -> Option<(Object, Delta)> {
             .map(|(_, delta)| (Object::Cluster, delta));
     };
 
-    let kind = KINDS.into_iter().find(|kind| same(top, folder(*kind)))?;
+    let kind = Kind::NAMED.into_iter().find(|kind| same(top, folder(*kind)))?;
     let delta = match subpath {
         None => Delta::Properties,
         Some(name) if same(name, "Parameters") => Delta::PrivateProperties,

@@ -34,7 +34,7 @@ use wolfden_api::rpc::Kind;
 pub use self::dependencies::GroupGraph;
 pub use self::names::{check_cluster_name, check_name, computer_name};
 pub use self::versions::Feature;
-use super::deltas::{KINDS, classify_key};
+use super::deltas::classify_key;
 use super::effects::Effects;
 use super::{ClusterState, CommandOutput, Group, Resource};
 
@@ -196,7 +196,7 @@ impl ClusterState {
     }
 
     fn all_objects(&self) -> Vec<Object> {
-        let named = KINDS.into_iter().flat_map(|kind| self.objects(kind));
+        let named = Kind::NAMED.into_iter().flat_map(|kind| self.objects(kind));
         named.map(|(object, _)| object).chain([Object::Cluster]).collect()
     }
 }
