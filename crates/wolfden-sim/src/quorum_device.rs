@@ -17,7 +17,7 @@ use wolfden_api::{Guid, NodeId, Witness};
 use wolfden_engine::replica::{StoredState, VoterId};
 use wolfden_engine::state::properties::LAB_HEARTBEAT_DELAY_MS;
 use wolfden_engine::state::{ClusterState, WitnessLocation};
-use wolfden_engine::{DeviceRecord, Lineage};
+use wolfden_engine::{DeviceRecord, DeviceRecords, Lineage, WitnessObservation, WitnessRefusal};
 
 pub use wolfden_api::reservation::ArbitrationTiming;
 
@@ -37,7 +37,8 @@ pub struct Epoch {
     pub incarnation: u64,
 }
 
-/// The witness's files at one location.
+/// The witness's files at one location. Its methods are the rules of the device, which the node's tests
+/// compare with those of a real folder and a blob.
 #[derive(Clone, Debug, Default)]
 pub struct Folder {
     /// Who hosts the witness.
@@ -184,10 +185,16 @@ impl Device {
 impl Folder {
     /// As on a real device, ignores a heartbeat from before the device was wiped, whose epoch may be
     /// greater than the present one.
-    pub(crate) fn newest_heartbeat(&self) -> Option<DeviceRecord> {
+    fn newest_heartbeat(&self) -> Option<DeviceRecord> {
         let owned = self.epoch.as_ref()?.number;
         let mut heartbeats = self.host_heartbeats.iter().rev();
         heartbeats.find(|(number, _)| **number <= owned).map(|(_, heartbeat)| *heartbeat)
+    }
+
+    /// The lineage that has used the folder, if it is newer than `lineage`.
+    #[must_use]
+    pub fn superseding(&self, lineage: Lineage) -> Option<Lineage> {
+        (self.lineage > lineage).then_some(self.lineage)
     }
 
     /// Raises the ownership epoch, which fences the previous host of the witness.
@@ -214,13 +221,70 @@ impl Folder {
         self.stores.get(&voter)?.range(..before).next_back().map(|(epoch, stored)| (*epoch, stored))
     }
 
-    /// Registers a completely copied store under its epoch, and drops the oldest stores.
-    pub fn add_store(&mut self, voter: (Lineage, VoterId), epoch: u64, stored: StoredState) {
+    /// Ends a takeover by registering the `copied` store under its epoch. Returns that store, and the
+    /// last heartbeat of the previous epoch.
+    ///
+    /// # Errors
+    /// Another node has taken the folder meanwhile, or there was no store to copy.
+    pub fn complete_takeover(
+        &mut self,
+        epoch: Epoch,
+        voter: (Lineage, VoterId),
+        copied: Option<StoredState>,
+        may_create: bool,
+    ) -> Result<(StoredState, Option<DeviceRecord>), WitnessRefusal> {
+        if !self.is_owned(epoch) {
+            return Err(WitnessRefusal::Unusable);
+        }
+        let stored = copied.or_else(|| may_create.then(StoredState::empty));
+        let stored = stored.ok_or(WitnessRefusal::Missing)?;
+
         let stores = self.stores.entry(voter).or_default();
-        stores.insert(epoch, stored);
+        stores.insert(epoch.number, stored.clone());
         while stores.len() > MAX_STORES {
             stores.pop_first();
         }
+        Ok((stored, self.host_heartbeats.get(&(epoch.number - 1)).copied()))
+    }
+
+    /// The store that a voter has in an epoch.
+    pub fn store_mut(&mut self, voter: (Lineage, VoterId), epoch: u64) -> Option<&mut StoredState> {
+        self.stores.get_mut(&voter)?.get_mut(&epoch)
+    }
+
+    /// Writes a host's heartbeat, and drops those before the previous epoch.
+    pub fn write_heartbeat(&mut self, epoch: u64, heartbeat: DeviceRecord) {
+        self.host_heartbeats.insert(epoch, heartbeat);
+        self.host_heartbeats.retain(|number, _| number + 1 >= epoch);
+    }
+
+    /// Writes a grace request, unless the voter has no store or is superseded, and reads all records.
+    pub fn poll(
+        &mut self,
+        voter: (Lineage, VoterId),
+        request: Option<DeviceRecord>,
+    ) -> DeviceRecords {
+        let has_store = self.stores.contains_key(&voter);
+        if let Some(request) = request.filter(|_| has_store && self.superseding(voter.0).is_none())
+        {
+            // Simulated polls can overtake each other, which real ones never do.
+            let latest = self.grace_requests.entry(request.node).or_insert(request);
+            *latest =
+                std::cmp::max_by_key(*latest, request, |record| (record.incarnation, record.stamp));
+        }
+        DeviceRecords {
+            host_heartbeat: self.newest_heartbeat().filter(|_| has_store),
+            grace_requests: self.grace_requests.values().copied().collect(),
+        }
+    }
+
+    /// What a node sees of a voter; `None` if its lineage is superseded.
+    #[must_use]
+    pub fn observe(&self, voter: (Lineage, VoterId)) -> Option<WitnessObservation> {
+        self.superseding(voter.0).is_none().then(|| match self.stores.contains_key(&voter) {
+            true => WitnessObservation::Store { host_heartbeat: self.newest_heartbeat() },
+            false => WitnessObservation::NoStore,
+        })
     }
 }
 

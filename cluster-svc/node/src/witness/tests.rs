@@ -1,5 +1,7 @@
 //! The witness as the engine sees it: takeovers, and fencing when there are two owners at once.
 
+mod same_rules;
+
 use std::path::Path;
 
 use clusreg::Hive;
@@ -15,6 +17,7 @@ const VOTER: VoterId = VoterId(9);
 struct TestNode {
     witness: Witness,
     output: UnboundedReceiver<WitnessOutput>,
+    location: Location,
     rounds: u64,
     run_dir: tempfile::TempDir,
 }
@@ -40,12 +43,12 @@ impl TestNode {
             cipher,
         };
         let (witness, output) = Witness::new(config);
-        TestNode { witness, output, rounds: 0, run_dir }
+        TestNode { witness, output, location: Location::Folder(device_spec()), rounds: 0, run_dir }
     }
 
     fn request_acquire(&mut self, may_create: bool) {
         self.rounds += 1;
-        let location = Location::Folder(device_spec());
+        let location = self.location.clone();
         self.witness.acquire(AcquireRequest {
             round: self.rounds,
             location,
@@ -55,7 +58,7 @@ impl TestNode {
     }
 
     fn poll(&mut self, voter: VoterId, request: Option<DeviceRecord>) -> Option<DeviceRecords> {
-        let location = Location::Folder(device_spec());
+        let location = self.location.clone();
         self.witness.poll(PollRequest {
             resource: Guid(1),
             location,
@@ -331,43 +334,6 @@ fn device_record(node: u32, stamp: u64) -> DeviceRecord {
         incarnation: 7,
         stamp: Time(stamp),
         lacks_majority: false,
-    }
-}
-
-#[test]
-fn the_host_and_a_node_in_grace_see_each_others_newest_records() {
-    let shared = tempfile::tempdir().expect("temp dir");
-    let [mut host, mut other] = [1, 2].map(|node| TestNode::new(node, shared.path()));
-    let (epoch, _) = host.expect_acquired(true);
-    for stamp in [10, 20] {
-        host.expect_checked(epoch, device_record(1, stamp));
-        let request = device_record(2, stamp + 1);
-        let expected = DeviceRecords {
-            host_heartbeat: Some(device_record(1, stamp)),
-            grace_requests: vec![request],
-        };
-        assert_eq!(other.poll(VOTER, Some(request)), Some(expected));
-        assert_eq!(host.expect_checked(epoch, device_record(1, stamp + 2)), [request]);
-    }
-    let restarted = DeviceRecord { incarnation: 8, ..device_record(2, 1) };
-    other.poll(VOTER, Some(restarted));
-    assert_eq!(host.expect_checked(epoch, device_record(1, 30)), [restarted]);
-}
-
-#[test]
-fn a_new_host_gets_the_last_heartbeat_of_exactly_the_previous_epoch() {
-    let shared = tempfile::tempdir().expect("temp dir");
-    let [mut first, mut second] = [1, 2].map(|node| TestNode::new(node, shared.path()));
-    let (epoch, _) = first.expect_acquired(true);
-    first.expect_checked(epoch, device_record(1, 10));
-    for expected in [Some(device_record(1, 10)), None] {
-        second.request_acquire(false);
-        let WitnessAction::Event(Event::WitnessTaken { previous_heartbeat, .. }) =
-            second.next_action()
-        else {
-            panic!("not taken")
-        };
-        assert_eq!(previous_heartbeat, expected);
     }
 }
 

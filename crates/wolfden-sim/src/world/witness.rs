@@ -10,7 +10,7 @@ use std::collections::VecDeque;
 
 use wolfden_api::{Guid, Millis, NodeId, Time};
 use wolfden_engine::replica::{StoredState, VoterId, Write};
-use wolfden_engine::{DeviceRecord, DeviceRecords, Event, PeerMessage, WitnessRefusal};
+use wolfden_engine::{DeviceRecord, Event, PeerMessage, WitnessRefusal};
 
 use super::World;
 use super::events::SimEvent;
@@ -186,20 +186,9 @@ impl World {
         }
 
         let lineage = machine.lineage;
-        let records = self.reachable_folder_mut(node, folder).map(|folder| {
-            let has_store = folder.stores.contains_key(&(lineage, voter));
-            if requests_grace && has_store && lineage >= folder.lineage {
-                let latest = folder.grace_requests.entry(node).or_insert(request);
-                *latest = std::cmp::max_by_key(*latest, request, |record| {
-                    (record.incarnation, record.stamp)
-                });
-            }
-            let host_heartbeat = if has_store { folder.newest_heartbeat() } else { None };
-            DeviceRecords {
-                host_heartbeat,
-                grace_requests: folder.grace_requests.values().copied().collect(),
-            }
-        });
+        let records = self
+            .reachable_folder_mut(node, folder)
+            .map(|folder| folder.poll((lineage, voter), requests_grace.then_some(request)));
 
         let event = Box::new(Event::WitnessPolled { resource, voter, stamp, records });
         let at = self.now + self.access_time(node, resource);
@@ -217,8 +206,7 @@ impl World {
         if let Some(batch) = in_flight
             && !self.devices[&witness.folder.device].is_full
             && let Some(folder) = self.reachable_folder_mut(node, witness.folder)
-            && let Some(stores) = folder.stores.get_mut(&(lineage, witness.voter))
-            && let Some(stored) = stores.get_mut(&witness.store_epoch)
+            && let Some(stored) = folder.store_mut((lineage, witness.voter), witness.store_epoch)
         {
             write_all(stored, &batch.tasks);
         }
@@ -265,9 +253,7 @@ impl World {
                         self.lose_witness(node, "the quorum device cannot be reached");
                         return;
                     };
-                    folder.host_heartbeats.insert(epoch.number, heartbeat);
-                    // Keep the previous epoch's heartbeat, and drop older ones.
-                    folder.host_heartbeats.retain(|number, _| number + 1 >= epoch.number);
+                    folder.write_heartbeat(epoch.number, heartbeat);
                     continue;
                 }
             }
@@ -365,10 +351,10 @@ impl World {
                 );
             }
             (Task::RaiseEpoch { round, .. }, Some(folder))
-                if lineage < folder.lineage && !sabotage.witness_ignores_lineage =>
+                if let Some(newer) = folder.superseding(lineage)
+                    && !sabotage.witness_ignores_lineage =>
             {
                 let text = "a cluster in which quorum was forced later has used the witness";
-                let newer = folder.lineage;
                 self.change_machine(node, |machine| machine.witness_lineage = newer);
                 self.refuse_witness_takeover(
                     node,
@@ -401,33 +387,27 @@ impl World {
                 }
             }
             (Task::CopyStore { round, may_create, copied }, Some(folder)) => {
-                let Some(Epoch { number, .. }) = epoch.filter(|epoch| folder.is_owned(*epoch))
-                else {
-                    let text = "another node has taken the quorum device meanwhile";
-                    self.refuse_witness_takeover(
-                        node,
-                        round,
-                        WitnessRefusal::Unusable,
-                        text.to_owned(),
-                    );
-                    return;
-                };
-
-                let newest = folder.newest_store(voter, number).map(|(key, _)| key);
-                let shared_store = if sabotage.witness_shares_store { newest } else { None };
-                let stored = match copied.flatten() {
-                    Some(stored) => stored,
-                    None if may_create => StoredState::empty(),
-                    None => {
-                        let text = format!("there is no store of {} on the device", voter.1);
-                        self.refuse_witness_takeover(node, round, WitnessRefusal::Missing, text);
+                let epoch = epoch.expect("it is raised before the store is copied");
+                let number = epoch.number;
+                let taken = folder.complete_takeover(epoch, voter, copied.flatten(), may_create);
+                let (stored, previous_heartbeat) = match taken {
+                    Ok(taken) => taken,
+                    Err(reason) => {
+                        let text = match reason {
+                            WitnessRefusal::Missing => {
+                                format!("there is no store of {} on the device", voter.1)
+                            }
+                            _ => "another node has taken the quorum device meanwhile".to_owned(),
+                        };
+                        self.refuse_witness_takeover(node, round, reason, text);
                         return;
                     }
                 };
 
-                let previous_heartbeat = folder.host_heartbeats.get(&(number - 1)).copied();
-                if shared_store.is_none() {
-                    folder.add_store(voter, number, stored.clone());
+                let previous = folder.newest_store(voter, number).map(|(key, _)| key);
+                let shared_store = previous.filter(|_| sabotage.witness_shares_store);
+                if let Some(stores) = shared_store.and(folder.stores.get_mut(&voter)) {
+                    stores.remove(&number);
                 }
                 if let Some(witness) = self.hosted_witness_mut(node) {
                     witness.store_epoch = shared_store.unwrap_or(number);
@@ -473,8 +453,7 @@ impl World {
             return;
         }
 
-        let stored = folder.stores.get_mut(&voter).and_then(|stores| stores.get_mut(&key));
-        let Some(stored) = stored else {
+        let Some(stored) = folder.store_mut(voter, key) else {
             self.lose_witness(node, "the store is gone from the device");
             return;
         };

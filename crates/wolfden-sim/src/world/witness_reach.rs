@@ -110,18 +110,13 @@ impl World {
             return Err(ProbeFailure { problem, is_cut: true });
         }
 
-        let lineage = self.machines[&node].lineage;
-        match device.folders.iter().find(|(location, _)| *location == witness.location) {
-            Some((_, folder)) if lineage < folder.lineage => {
-                let problem = "a cluster in which quorum was forced later has used the witness";
-                Err(ProbeFailure { problem: problem.to_owned(), is_cut: false })
-            }
-            Some((_, folder)) if folder.stores.contains_key(&(lineage, witness.voter)) => {
-                let host_heartbeat = folder.newest_heartbeat();
-                Ok(WitnessObservation::Store { host_heartbeat })
-            }
-            Some(_) | None => Ok(WitnessObservation::NoStore),
-        }
+        let voter = (self.machines[&node].lineage, witness.voter);
+        let folder = device.folders.iter().find(|(location, _)| *location == witness.location);
+        let Some((_, folder)) = folder else { return Ok(WitnessObservation::NoStore) };
+        folder.observe(voter).ok_or_else(|| {
+            let problem = "a cluster in which quorum was forced later has used the witness";
+            ProbeFailure { problem: problem.to_owned(), is_cut: false }
+        })
     }
 
     /// Gives the node's report to every service that it can reach, and fetches theirs. The exchange
