@@ -80,6 +80,32 @@ fn challenges_after_a_win_or_a_long_pause_are_new_arbitrations() {
 }
 
 #[test]
+fn arbitration_shows_nothing_of_an_earlier_witness() {
+    let of = |disk: &str, mut notice: Json| {
+        notice["Subject"] = json!({ "Kind": "Resource", "Name": disk });
+        notice
+    };
+    let model = |at: u64, to: &str| json!({ "At": at, "Text": "", "Why": [], "Change": { "What": "Model", "To": to } });
+    let arbitration = |disk, at, node| {
+        [of(disk, notice(at, node, "Challenge")), of(disk, notice(at + 10, node, "Won"))]
+    };
+    let between = [of("Old", notice(5_000, "n1", "Ended")), killed(60_000, "n1")];
+    let models =
+        |disk| [model(5_000, "NodeMajority"), of(disk, model(199_000, "NodeAndDiskMajority"))];
+
+    for (disk, models) in [("New", &models("New")[..]), ("New", &[]), ("Old", &models("Old"))] {
+        let notices =
+            [&arbitration("Old", 1_000, "n1"), &between, models, &arbitration(disk, 200_000, "n2")];
+        let [_, found] = &arbitrations(&notices.concat(), &json!([]), 300_000)[..] else {
+            panic!("there are two arbitrations")
+        };
+        let steps = found["Sequence"]["Steps"].as_array().expect("it has steps");
+        let times: Vec<&Json> = steps.iter().map(|step| &step["At"]).collect();
+        assert_eq!(times, [200_000, 200_010], "{found}");
+    }
+}
+
+#[test]
 fn challenge_during_online_is_the_arbitration() {
     let said = |at: u64, text: &str| json!({ "At": at, "Node": "n2", "Text": text, "Why": [], "Step": "Said" });
     let notices = [

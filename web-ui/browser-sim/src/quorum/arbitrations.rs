@@ -59,7 +59,40 @@ type Episode = Vec<usize>;
 
 /// The arbitrations up to `now`, oldest first.
 pub(super) fn find(notices: &[TimedNotice], mut events: Vec<Event>, now: u64) -> Vec<Arbitration> {
-    events.extend(from_notices(notices));
+    let mut notices: Vec<&TimedNotice> = notices.iter().collect();
+    notices.sort_by_key(|notice| notice.at);
+
+    let mut arbitrations = Vec::new();
+    let mut start = 0;
+    for end in device_changes(&notices).into_iter().chain([notices.len()]) {
+        let ended = notices.get(end).map(|notice| notice.at);
+        let is_earlier = |event: &mut Event| ended.is_none_or(|ended| event.at_ms < ended);
+        let mut own: Vec<Event> = events.extract_if(.., is_earlier).collect();
+        own.extend(from_notices(&notices[start..end]));
+        arbitrations.extend(find_for_device(own, ended.unwrap_or(now)));
+        start = end;
+    }
+    arbitrations.split_off(arbitrations.len().saturating_sub(MAX_ARBITRATIONS))
+}
+
+/// The indices of the notices with which the cluster turns to another device, or to none. A step
+/// shows that too, because the notice of a new quorum model may no longer be known.
+fn device_changes(notices: &[&TimedNotice]) -> Vec<usize> {
+    let mut changes = Vec::new();
+    let mut device = None;
+    for (index, notice) in notices.iter().enumerate() {
+        let resource = notice.subject.as_ref().filter(|s| s.kind == SubjectKind::Resource);
+        let is_model = matches!(notice.change, Some(ChangeView::Model { .. }));
+        if (is_model || (notice.step.is_some() && resource.is_some())) && resource != device {
+            changes.extend((is_model || device.is_some()).then_some(index));
+            device = resource;
+        }
+    }
+    changes
+}
+
+/// The arbitrations for one device, which was in use until `now`.
+fn find_for_device(mut events: Vec<Event>, now: u64) -> Vec<Arbitration> {
     events.sort_by_key(|event| event.at_ms);
     let events = mark_unknown(mark_challenges_during_online(events));
     let episodes = episodes(&events);
@@ -106,18 +139,16 @@ pub(super) fn find(notices: &[TimedNotice], mut events: Vec<Event>, now: u64) ->
     arbitrations
 }
 
-/// Converts notices to diagram events in chronological order. A notice without a `step` is read as
+/// Converts notices, which are in chronological order, to diagram events. A notice without a `step` is read as
 /// a state change, and the step `Said` as a line of the quorum resource's log.
-fn from_notices(notices: &[TimedNotice]) -> Vec<Event> {
+fn from_notices(notices: &[&TimedNotice]) -> Vec<Event> {
     let mut events = Vec::new();
     // The winner whose `Hosted` is still to come.
     let mut winner: Option<&str> = None;
     // The owners whose latest call of Arbitrate is a defence. They own the device throughout it.
     let mut defenders = BTreeSet::new();
-    let mut sorted: Vec<&TimedNotice> = notices.iter().collect();
-    sorted.sort_by_key(|notice| notice.at);
 
-    for notice in sorted {
+    for notice in notices {
         let subject = notice
             .subject
             .as_ref()
