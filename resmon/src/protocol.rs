@@ -220,8 +220,8 @@ pub enum FromMonitor {
     Finding(Finding),
     /// Records for the traces of resources, oldest first. Dropped if the service does not keep up.
     Trace(Vec<TraceRecord>),
-    /// A fault for one call has taken effect.
-    FaultUsed { resource: Guid, entry_point: EntryPointKind },
+    /// An injected fault has taken effect on a call that is beginning.
+    FaultApplied(InjectedFault),
 }
 
 /// Identifies one build of a library.

@@ -243,7 +243,9 @@ fn check_quorum_commands(shell: &Shell, lab: &Lab) {
     shell.run_ok(&["lab", "cut", "storage", "of", other]);
     shell
         .run_ok(&["lab", "show"])
-        .assert_contains(&[&format!("Cut off from the storage: {other}.")]);
+        .assert_contains(&[&format!(
+            "{other} is cut off from the storage. To undo that, run: cluster lab restore storage of {other}"
+        )]);
     shell.run_ok(&["lab", "restore", "storage", "of", other]);
     assert_eq!(lab.get("/quorum")["Witness"]["HostNode"], host);
     // `node start` accepts the options of the PowerShell cmdlet.

@@ -253,6 +253,44 @@ fn stopping_or_unplugged_ledger_counts_as_down() {
     lab.cut_power();
 }
 
+/// The lab kills the server, because it has files open on the disk.
+#[test]
+fn storage_cut_is_one_incident_and_is_compared_with_its_forecast() {
+    let test_dir = TestDir::new();
+    let lab = start_demo(&test_dir);
+    let cli = |args: &[&str]| {
+        let output = run_cli(&test_dir, args);
+        assert!(output.status.success(), "{args:?}: {output:?}");
+        String::from_utf8(output.stdout).unwrap()
+    };
+    let (owner, _) = wait_for_server(&lab, "");
+    let is_at_rest = |copy: &Value| copy["Conditions"]["IsAtRest"] == true;
+    lab.wait_until("/simulations/state", is_at_rest);
+    let file = test_dir.path().join("forecast.json");
+    std::fs::write(&file, cli(&["what-if", "cut", "storage", "of", &owner, "--json"])).unwrap();
+
+    cli(&["lab", "cut", "storage", "of", &owner, "--wait"]);
+    wait_for_server(&lab, &owner);
+    let history: History = serde_json::from_value(lab.get("/history")).unwrap();
+    let of_ledger = history.incidents.iter().filter(|i| i.roles.iter().any(|r| r == "Ledger"));
+    let titles: Vec<&str> = of_ledger.map(|incident| incident.title.as_str()).collect();
+    let cut = format!("{owner} was cut off from the storage");
+    assert_eq!(titles, [cut], "{}", cli(&["events", "--why"]));
+    let [fault] = history.faults_in_force() else { panic!("{:?}", history.faults) };
+    assert_eq!(fault.undo_line(), format!("cluster lab restore storage of {owner}"));
+
+    // Whether the downtime is as forecast depends on the load of the machine.
+    let check =
+        || run_cli(&test_dir, &["what-if", "--check", &file.display().to_string(), "--json"]);
+    let has_held = || {
+        let verdict = serde_json::Deserializer::from_slice(&check().stdout).into_iter().next();
+        let verdict: Value = verdict.and_then(Result::ok).unwrap_or_default();
+        verdict["Kind"] == "Held" || verdict["Kind"] == "TimingDiffered"
+    };
+    eventually(|| format!("{:?}", check()), has_held);
+    lab.cut_power();
+}
+
 /// With the default FailoverThreshold, the third failure would leave the ledger failed.
 #[test]
 fn ledger_survives_a_repeated_cable_test() {

@@ -75,7 +75,7 @@ use wolfden_server::rest::Authenticator;
 use wolfden_server::rest::exposure::Exposure;
 use wolfden_server::startup::init_tracing;
 use wolfden_sim::fault::Fault;
-use wolfden_view::wait::{Baseline, Goal, Progress, Wait, timeout_error};
+use wolfden_view::wait::{Goal, Progress, Wait, timeout_error};
 
 use self::client::ClientSlot;
 pub use self::client::cuts::{cut_between_programs, runs_program};
@@ -559,9 +559,9 @@ impl RunningLab {
         faults::inject(&self.state, fault).await
     }
 
-    /// What is pending now. Pass it to [`Wait::after`] once a fault has been injected.
-    pub async fn baseline(&self) -> Baseline {
-        settling::baseline(&self.state).await
+    /// Where the log stands. Pass it to [`Wait::after`] once a fault has been injected.
+    pub async fn version(&self) -> Option<wolfden_engine::StateVersion> {
+        settling::version(&self.state).await
     }
 
     /// What is still pending for `wait`, or its verdict. The times in `wait` are those of the lab's

@@ -68,8 +68,8 @@ pub(crate) async fn run(
     // Votes may still be changing, which would be the first incident of the new history. A group
     // that is still blocked by another was so in the starting configuration too.
     wait_for_groups(&lab).await;
-    let baseline = settling::baseline(&lab).await;
-    finish(&lab, &settling::wait_for_nodes(&lab, lab.member_names(), Goal::Joined).after(baseline))
+    let before = settling::version(&lab).await;
+    finish(&lab, &settling::wait_for_nodes(&lab, lab.member_names(), Goal::Joined).after(before))
         .await?;
     forget_failures(&lab).await;
     forget_history(&lab).await;

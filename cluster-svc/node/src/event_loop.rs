@@ -143,6 +143,7 @@ enum Phase {
 struct VisibleState {
     applied: u64,
     leader: Option<NodeId>,
+    votes: wolfden_engine::VoteStatus,
     is_quorate: bool,
     is_in_grace: bool,
 }
@@ -727,6 +728,7 @@ impl Node {
         let visible = VisibleState {
             applied: engine.state().applied,
             leader: engine.leader(),
+            votes: engine.vote_status(),
             is_quorate: engine.is_quorate(self.parts.clock.now()),
             is_in_grace: engine.is_in_grace(self.parts.clock.now()),
         };

@@ -21,7 +21,7 @@ use wolfden_engine::state::{ClusterState, NodeCommand};
 use wolfden_engine::{Engine, StateVersion};
 use wolfden_view::LocalStatus;
 use wolfden_view::active_faults::ActiveFaults;
-use wolfden_view::wait::{Baseline, Machine, Machines, NodeStatus, Progress, Survey, Wait};
+use wolfden_view::wait::{Machine, Machines, NodeStatus, Progress, Survey, Wait};
 
 use crate::event_loop::node_handle::NodeHandle;
 use crate::net::peers::LinkFaults;
@@ -114,8 +114,6 @@ pub struct SurveyRequest {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct SurveyResponse {
     pub progress: Progress,
-    /// What is pending now, for a wait that is about to begin.
-    pub baseline: Baseline,
     /// See [`Survey::is_at_rest`].
     pub is_at_rest: bool,
 }
@@ -138,11 +136,7 @@ impl SurveyRequest {
         }
 
         survey.machines = Some(machines);
-        SurveyResponse {
-            progress: wait.progress(&survey),
-            baseline: survey.baseline(),
-            is_at_rest: survey.is_at_rest(),
-        }
+        SurveyResponse { progress: wait.progress(&survey), is_at_rest: survey.is_at_rest() }
     }
 }
 
@@ -220,7 +214,7 @@ async fn cut_storage(State(state): State<LabEndpointState>, body: axum::body::By
     let node = state.handle.metadata();
     let mounts = NodeMounts::for_node(&node.shared_dir, &node.name);
     match state.storage.set_cut(request.cut).and_then(|()| mounts.set_cut(request.cut)) {
-        Ok(()) => StatusCode::NO_CONTENT.into_response(),
+        Ok(_) => StatusCode::NO_CONTENT.into_response(),
         Err(error) => {
             let text = format!(
                 "the storage path was not changed: {error}; check the permissions of the node's \

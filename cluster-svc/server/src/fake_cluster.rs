@@ -23,8 +23,9 @@ use wolfden_api::object::Object;
 use wolfden_api::registry::{Batch, Value};
 use wolfden_api::{Guid, Millis, NodeId, Operation, Refusal, RequestError, Time};
 use wolfden_cluster_fixture::{DISK, Fixture, NOON, SHARE};
+use wolfden_engine::replica::VoterChange;
 use wolfden_engine::state::{ClusterState, Command, CommandOutput, Update};
-use wolfden_engine::{Reach, ReachReport, ReachReports};
+use wolfden_engine::{Reach, ReachReport, ReachReports, VoteDecision, VoteStatus};
 use wolfden_history::{NodeRecords, RecordCursor};
 use wolfden_node::NodeStoppedError;
 use wolfden_node::security::api_token::Token;
@@ -88,6 +89,7 @@ impl FakeBackend {
             prevent_quorum: false,
             busy_counts: vec![0; 5],
             reach_reports: Default::default(),
+            votes: VoteStatus { changed_at: 0, decision: Some(VoteDecision::Unnecessary) },
         };
         let peers = (1..=3).map(|n| {
             let monitors = Arc::new(BTreeMap::from([(MonitorKey::Shared, 2000 + n)]));
@@ -279,10 +281,17 @@ impl FakeBackend {
 impl Backend for FakeBackend {
     fn snapshot(&self) -> BoxFuture<'_, Result<NodeSnapshot, NodeStoppedError>> {
         let inner = self.lock();
-        let snapshot = NodeSnapshot {
-            state: Arc::new(inner.cluster.state.clone()),
-            status: inner.status.clone(),
-        };
+        let mut status = inner.status.clone();
+        // The fixture has no leader that would give an even number of voters a further one.
+        let state = &inner.cluster.state;
+        let voters = &state.quorum.voters.voters;
+        if voters.len().is_multiple_of(2)
+            && let Some(node) = state.nodes.values().find(|node| !voters.contains(&node.voter))
+        {
+            let decision = Some(VoteDecision::Due(VoterChange::Promote(node.voter)));
+            status.votes = VoteStatus { changed_at: state.applied, decision };
+        }
+        let snapshot = NodeSnapshot { state: Arc::new(inner.cluster.state.clone()), status };
         Box::pin(async { Ok(snapshot) })
     }
 

@@ -713,7 +713,7 @@ impl Harness {
             | FromMonitor::TypeNotification { .. }
             | FromMonitor::Library { .. }
             | FromMonitor::Trace(_)
-            | FromMonitor::FaultUsed { .. }
+            | FromMonitor::FaultApplied(_)
             | FromMonitor::Log { .. }
             | FromMonitor::Registry { .. } => {}
         }

@@ -118,7 +118,7 @@ fn programs_that_use_a_disk_end_however_it_goes() {
             assert!(disk.wait_for_failure(TIMEOUT));
         }),
         ("storage cut", |cluster, _| {
-            cluster.node_environment("n1").mounts().set_cut(true).expect("cut")
+            cluster.node_environment("n1").mounts().set_cut(true).expect("cut");
         }),
         ("next monitor", |cluster, _| drop(open_disk(cluster, "n1"))),
     ];

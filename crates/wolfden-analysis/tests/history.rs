@@ -6,8 +6,10 @@
 //! incidents and headlines are printed.
 
 mod cases;
+mod causes;
 mod commands;
 mod connections;
+mod faults;
 mod forced_quorum;
 mod reasons;
 mod sabotage;

@@ -66,6 +66,12 @@ impl LinkQuality {
         *self == LinkQuality::default()
     }
 
+    /// The loss as a percentage, such as `0.05%`.
+    #[must_use]
+    pub fn loss_text(&self) -> String {
+        format!("{}%", f64::from(self.loss_ppm) / f64::from(PERCENT))
+    }
+
     /// Checks the limits.
     ///
     /// # Errors
@@ -110,8 +116,13 @@ impl LinkQuality {
 
 impl fmt::Display for LinkQuality {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let loss = f64::from(self.loss_ppm) / f64::from(PERCENT);
-        write!(f, "latency {}ms jitter {}ms loss {loss}%", self.latency_ms, self.jitter_ms)
+        write!(
+            f,
+            "latency {}ms jitter {}ms loss {}",
+            self.latency_ms,
+            self.jitter_ms,
+            self.loss_text()
+        )
     }
 }
 

@@ -131,7 +131,7 @@ impl NewCluster {
         let witness_site = self.document.quorum.iter().filter_map(|q| q.witness_site.clone());
         let site_links = self.document.site_links.iter().map(|link| {
             let [from, to] = link.sites.clone();
-            SiteLinkView { from, to, quality: link.quality().unwrap_or_default() }
+            SiteLinkView { from, to, quality: link.quality().unwrap_or_default(), designed: None }
         });
         Conditions {
             sites: witness_site

@@ -65,7 +65,7 @@ pub fn engine_input(monitor: MonitorKey, message: &FromMonitor) -> Option<Engine
         | FromMonitor::Slow { .. }
         | FromMonitor::Registry { .. }
         | FromMonitor::Trace(_)
-        | FromMonitor::FaultUsed { .. }
+        | FromMonitor::FaultApplied(_)
         | FromMonitor::Finding(_) => return None,
     })
 }

@@ -9,6 +9,7 @@ pub(crate) mod reads;
 pub(crate) mod replicas;
 pub(crate) mod shared_apply_cache;
 pub(crate) mod snapshot;
+pub(crate) mod vote_decision;
 mod voters;
 
 use wolfden_api::{Level, Millis, Time};
@@ -16,12 +17,14 @@ use wolfden_api::{Level, Millis, Time};
 use self::leader::Leadership;
 use self::proposals::{PendingRequests, ProposalQueue};
 use self::replicas::Replicas;
+use self::vote_decision::VoteDecision;
 use crate::context::Context;
 use crate::membership::Membership;
 use crate::membership::peers::Peers;
 use crate::outbox::Outbox;
 use crate::replica::{VoterChange, VoterId};
 use crate::state::{Proposal, Timers};
+use crate::witness::arbiter::Arbiter;
 use crate::{Component, RequestId};
 
 /// Maximum number of leadership transfers per detection time.
@@ -180,19 +183,18 @@ impl Consensus {
 
     // ---- the leader's work ----
 
-    /// Performs the leader's duties, if this node leads. `witness_lost_at` is when this node last
-    /// stopped hosting the witness.
+    /// Performs the leader's duties, if this node leads, and returns its decision about the votes.
     pub(crate) fn run_leader_tasks(
         &mut self,
         cx: &Context,
         membership: &mut Membership,
-        witness_lost_at: Option<Time>,
+        arbiter: &Arbiter,
         requests: &mut PendingRequests,
         out: &mut Outbox,
-    ) {
-        let Some(leadership) = &mut self.leadership else { return };
+    ) -> Option<VoteDecision> {
+        let leadership = self.leadership.as_mut()?;
         if !self.replicas.is_leader() || !cx.has_state() || membership.lineage().is_rejoining() {
-            return;
+            return None;
         }
 
         leadership.check_timers(cx, membership.peers(), &mut self.timers, requests);
@@ -201,9 +203,8 @@ impl Consensus {
         leadership.expire_previous_timeouts(cx, membership, requests);
 
         let leads_by_witness = leadership.voter() != cx.voter();
-        if let Some(change) =
-            leadership.due_voter_change(cx, &self.replicas, membership, witness_lost_at)
-        {
+        let decision = leadership.decide_votes(cx, &self.replicas, membership, arbiter);
+        if let Some(VoteDecision::Due(change)) = decision {
             let state = cx.state();
             let core_owner = state
                 .groups
@@ -226,6 +227,7 @@ impl Consensus {
         {
             self.transfer_to_best_voter(cx, membership);
         }
+        decision
     }
 
     /// Proposes a voter change, or first hands over leadership if the leader would lose its vote.

@@ -28,6 +28,7 @@ use crate::consensus::proposals::PendingRequests;
 use crate::consensus::reads::Reads;
 use crate::consensus::replicas::Replicas;
 use crate::consensus::snapshot::Snapshots;
+use crate::consensus::vote_decision::{KnownDecision, PublishedDecision, VoteDecision, VoteStatus};
 use crate::context::Context;
 use crate::event::{Effect, Event, PeerBody, PeerMessage};
 use crate::executor::monitor_loss::{ExitReason, MonitorLoss};
@@ -59,6 +60,11 @@ pub struct Engine {
     arbiter: Arbiter,
     executor: Executor,
     storage_path: StoragePath,
+    votes: KnownDecision,
+    /// What this node has decided about the votes in the last round, if it leads.
+    own_decision: Option<VoteDecision>,
+    /// The nodes that have not been sent that decision yet.
+    uninformed: Vec<NodeId>,
     /// See [`Engine::applied_operations`].
     applied_operations: Vec<(u64, Arc<Operation>)>,
     out: Outbox,
@@ -100,6 +106,9 @@ impl Engine {
             arbiter: Arbiter::default(),
             executor: Executor::default(),
             storage_path: StoragePath::default(),
+            votes: KnownDecision::default(),
+            own_decision: None,
+            uninformed: Vec::new(),
             applied_operations: Vec::new(),
             out: Outbox::new(now),
             cx: Context::new(config, apply_mode, now),
@@ -136,6 +145,7 @@ impl Engine {
             }
         }
 
+        self.publish_vote_decision();
         self.membership.send_heartbeats(
             &self.cx,
             &self.consensus,
@@ -494,6 +504,12 @@ impl Engine {
         &self.cx.reach_reports
     }
 
+    /// What the leader has decided about the votes, as far as this node knows.
+    #[must_use]
+    pub fn vote_status(&self) -> VoteStatus {
+        self.votes.status(self.leader(), self.state().applied)
+    }
+
     fn contact(&self) -> Contact<'_> {
         self.membership.contact(&self.cx, &self.consensus)
     }
@@ -729,6 +745,11 @@ impl Engine {
             PeerBody::ReadIndexResponse { incarnation, number, index } => {
                 self.reads.on_read_index_response(cx, incarnation, number, index);
             }
+            PeerBody::Votes(decision) => {
+                if self.leader() == Some(from) {
+                    self.votes.record(from, decision);
+                }
+            }
             // Handled on admission; or addressed to an earlier incarnation of this node.
             PeerBody::Missed(_) | PeerBody::LinkStates(_) | PeerBody::RolledBack { .. } => {}
         }
@@ -869,11 +890,10 @@ impl Engine {
         self.with_arbiter(Arbiter::reconcile);
         self.reconcile_resources();
 
-        let witness_lost_at = self.arbiter.lost_at();
-        self.consensus.run_leader_tasks(
+        self.own_decision = self.consensus.run_leader_tasks(
             &self.cx,
             &mut self.membership,
-            witness_lost_at,
+            &self.arbiter,
             &mut self.requests,
             &mut self.out,
         );
@@ -889,6 +909,31 @@ impl Engine {
                 && self.replicas().is_drained()
                 && self.is_steady());
         has_more || !is_done
+    }
+
+    /// Adds the leader's decision to its next message to each node, which is usually the one that
+    /// commits the entry behind it. It is repeated with the heartbeats, because a message may be lost.
+    fn publish_vote_decision(&mut self) {
+        let Some(decision) = self.own_decision else { return };
+        let local = self.cx.node();
+        let published = PublishedDecision { index: self.state().applied, decision };
+        let is_broadcast = self.out.is_broadcast_due();
+        if is_broadcast
+            || self.votes.status(Some(local), published.index).decision != Some(decision)
+        {
+            self.votes.record(local, published);
+            self.uninformed.clear();
+            self.uninformed.extend(self.cx.state().nodes.keys().filter(|node| **node != local));
+        }
+
+        let Engine { cx, membership, consensus, out, uninformed, .. } = self;
+        uninformed.retain(|&to| {
+            let is_sent = is_broadcast || out.has_message_to(to);
+            if is_sent {
+                membership.send(cx, consensus.replicas(), to, PeerBody::Votes(published), out);
+            }
+            !is_sent
+        });
     }
 
     /// Detects that this node has gained or lost leadership.
@@ -1094,6 +1139,7 @@ impl Engine {
             notices,
             touched,
             affects_only_owners,
+            leaves_votes_alone,
             updates,
             panics,
         } = &*applied;
@@ -1113,6 +1159,9 @@ impl Engine {
         self.executor.on_state_changed(
             touched.as_ref().map(|groups| groups.iter().copied().filter(is_relevant).collect()),
         );
+        if !leaves_votes_alone {
+            self.votes.on_inputs_changed(index);
+        }
         if is_change_of_voters {
             self.membership.invalidate_earned_lease();
         }
@@ -1155,6 +1204,7 @@ impl Engine {
 
         // `None` means that any group may have changed.
         self.executor.on_state_changed(None);
+        self.votes.on_inputs_changed(self.cx.state().applied);
         self.membership.on_snapshot_restored(&self.cx);
         self.requests.on_snapshot_restored(&self.cx, &mut self.out);
     }

@@ -10,6 +10,7 @@ use wolfden_api::call::{Arguments, EntryPoint, MonitorKey, Status};
 use wolfden_api::{Guid, NodeId, RequestError, Time};
 
 use crate::Notice;
+use crate::consensus::vote_decision::PublishedDecision;
 use crate::ids::Lineage;
 use crate::membership::Heartbeat;
 use crate::membership::connectivity::LinkStates;
@@ -374,6 +375,8 @@ pub enum PeerBody {
     Missed(Vec<SilentLink>),
     /// Which nodes have lost contact with each other. Sent with every heartbeat.
     LinkStates(LinkStates),
+    /// From the leader, when its decision changes and with its periodic heartbeats.
+    Votes(PublishedDecision),
 }
 
 /// Largest Raft payload that counts as liveness traffic. A new leader's first entries must arrive
@@ -387,6 +390,7 @@ impl PeerBody {
             PeerBody::Heartbeat(_)
             | PeerBody::Missed(_)
             | PeerBody::LinkStates(_)
+            | PeerBody::Votes(_)
             | PeerBody::RolledBack { .. } => true,
             PeerBody::Raft(message) => {
                 let bytes = |entry: &LogEntry| {

@@ -48,6 +48,7 @@ pub use config::{ApplyMode, EngineConfig, EngineSabotage};
 pub use consensus::prepared_entries::{ApplyJob, PreparedEntries};
 pub use consensus::proposals::CLIENT_TIMEOUT;
 pub use consensus::shared_apply_cache::SharedApplyCache;
+pub use consensus::vote_decision::{PublishedDecision, VoteDecision, VoteObstacle, VoteStatus};
 pub use engine::Engine;
 pub use event::{Effect, Event, PeerBody, PeerMessage, Sender, WitnessRefusal};
 pub use ids::{Lineage, RequestId, next_incarnation};

@@ -117,6 +117,7 @@ struct HeartbeatRound {
     contact: Option<Time>,
     leader: Option<NodeId>,
     is_lease_old: bool,
+    has_given_up_witness: bool,
     own: OwnStatus,
 }
 
@@ -358,6 +359,7 @@ impl Membership {
             leader: contact.leader(),
             is_lease_old: contact.is_lease_old(),
             own: self.own_status(cx, executor),
+            has_given_up_witness: arbiter.has_given_up(cx, self),
         };
 
         let is_broadcast_to =
@@ -410,6 +412,7 @@ impl Membership {
             clock: cx.clock(),
             lease_length: lease_length(cx.detection_time()),
             is_ack: is_to_leader,
+            has_given_up_witness: round.has_given_up_witness,
             log_end: replicas.own().last_term_and_index(),
             grants: if is_to_leader {
                 Grace::own_grants(cx, &self.peers)

@@ -111,6 +111,15 @@ impl Outbox {
         self.heartbeats.reply_to.insert(to);
     }
 
+    pub(crate) fn has_message_to(&self, to: NodeId) -> bool {
+        self.messages.iter().any(|(node, _)| *node == to)
+    }
+
+    /// Whether this step ends with heartbeats to all peers.
+    pub(crate) fn is_broadcast_due(&self) -> bool {
+        self.heartbeats.to_all
+    }
+
     pub(crate) fn take_heartbeats(&mut self) -> PendingHeartbeats {
         std::mem::take(&mut self.heartbeats)
     }

@@ -17,6 +17,7 @@
 //! | `deltas` | what a command changed, for notifications |
 //! | `recent_notices` | the latest notices, replicated with the state |
 //! | `time_correction` | correcting cluster time |
+//! | `origin` | what began each move, start and failure |
 //! | `codec` | how the state and log entries are serialized |
 //! | `replay` | rebuilding the state from a store |
 //! | `upgrade` | agreeing on one state after the stores of an earlier release were converted |
@@ -37,6 +38,7 @@ mod effects;
 mod execute;
 pub mod model;
 pub(crate) mod nodes;
+mod origin;
 mod panic_containment;
 pub mod policy;
 pub mod properties;
@@ -72,6 +74,7 @@ pub use nodes::network_health::{InterfaceState, LostLink, NetworkState};
 pub use nodes::quorum::{Quorum, WitnessHost, WitnessState};
 pub use nodes::replacement::{JoinClaim, WAIT_SECONDS_FACT};
 pub use nodes::witness_location::WitnessLocation;
+pub use origin::{Origin, Trigger};
 pub use policy::affinity::RULE_TYPES;
 pub use policy::fault_domains::{parse_fault_domain, preferred_site_warning};
 pub use policy::group_start_order::ProviderWait;

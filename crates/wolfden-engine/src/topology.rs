@@ -25,6 +25,8 @@ pub struct Topology<N, D> {
     devices: VecMap<D, usize>,
     /// By pair of sites, the lower index first.
     qualities: VecMap<(usize, usize), LinkQuality>,
+    /// For each link that was changed by a fault, the quality that it was designed with.
+    designed: VecMap<(usize, usize), LinkQuality>,
     cuts: VecSet<(usize, usize)>,
     /// The sites that have lost their power.
     down: VecSet<usize>,
@@ -53,6 +55,7 @@ impl<N, D> Default for Topology<N, D> {
             version: None,
             devices: VecMap::default(),
             qualities: VecMap::default(),
+            designed: VecMap::default(),
             cuts: VecSet::default(),
             down: VecSet::default(),
         }
@@ -154,6 +157,50 @@ impl<N: Ord + Clone, D: Ord> Topology<N, D> {
         let link = ordered(self.add(a), self.add(b));
         self.qualities.insert(link, quality);
         self.qualities.retain(|_, quality| !quality.is_ideal());
+        self.designed.remove(&link);
+    }
+
+    /// Like [`Topology::set_quality`], for a fault: the link's design is remembered.
+    pub fn change_quality(&mut self, a: &str, b: &str, quality: LinkQuality) {
+        let link = ordered(self.add(a), self.add(b));
+        let designed = self.designed.get(&link).or(self.qualities.get(&link)).copied();
+        self.set_quality(a, b, quality);
+        self.designed
+            .extend(Some((link, designed.unwrap_or_default())).filter(|(_, d)| *d != quality));
+    }
+
+    /// Makes all links ideal.
+    pub fn clear_qualities(&mut self) {
+        self.qualities.clear();
+        self.designed.clear();
+    }
+
+    /// The quality that a link was designed with, if a fault has made it worse in any respect.
+    #[must_use]
+    pub fn quality_before_fault(&self, a: &str, b: &str) -> Option<LinkQuality> {
+        let link = ordered(self.index_of(a)?, self.index_of(b)?);
+        let (now, designed) = (self.qualities.get(&link)?, self.designed.get(&link)?);
+        let is_worse = now.latency_ms > designed.latency_ms
+            || now.jitter_ms > designed.jitter_ms
+            || now.loss_ppm > designed.loss_ppm;
+        is_worse.then_some(*designed)
+    }
+
+    /// Whether two topologies have the same faults, at sites of the same names.
+    #[must_use]
+    pub fn has_faults_of(&self, other: &Self) -> bool {
+        let has_none =
+            |one: &Self| one.cuts.is_empty() && one.down.is_empty() && one.designed.is_empty();
+        (has_none(self) && has_none(other))
+            || (&self.cuts, &self.down, &self.designed, &self.qualities, &self.nodes, &self.sites)
+                == (
+                    &other.cuts,
+                    &other.down,
+                    &other.designed,
+                    &other.qualities,
+                    &other.nodes,
+                    &other.sites,
+                )
     }
 
     /// The links that are not ideal, with their sites.
@@ -244,6 +291,12 @@ impl<N: Ord + Clone, D: Ord> Topology<N, D> {
         }
     }
 
+    /// Restores the power at a node's site, without which the node could not start. Returns whether
+    /// the site had none.
+    pub fn power_site_of(&mut self, node: &N) -> bool {
+        self.nodes.get(node).is_some_and(|site| self.down.remove(site))
+    }
+
     #[must_use]
     pub fn is_down(&self, site: &str) -> bool {
         self.down.iter().any(|at| names::same(&self.sites[*at], site))
@@ -252,8 +305,8 @@ impl<N: Ord + Clone, D: Ord> Topology<N, D> {
     /// Removes a site that has no node, device, link or fault.
     fn remove_if_unused(&mut self, site: usize) {
         let is_occupied = self.nodes.values().chain(self.devices.values()).any(|at| *at == site);
-        let is_linked =
-            self.qualities.keys().chain(self.cuts.iter()).any(|(a, b)| *a == site || *b == site);
+        let is_linked = (self.qualities.keys().chain(self.designed.keys()).chain(self.cuts.iter()))
+            .any(|(a, b)| *a == site || *b == site);
         if is_occupied || is_linked || self.down.contains(&site) {
             return;
         }
@@ -263,11 +316,10 @@ impl<N: Ord + Clone, D: Ord> Topology<N, D> {
         for at in self.nodes.values_mut().chain(self.devices.values_mut()) {
             *at = shift(*at);
         }
-        self.qualities = self
-            .qualities
-            .iter()
-            .map(|((a, b), quality)| ((shift(*a), shift(*b)), *quality))
-            .collect();
+        for links in [&mut self.qualities, &mut self.designed] {
+            *links =
+                links.iter().map(|((a, b), quality)| ((shift(*a), shift(*b)), *quality)).collect();
+        }
         self.cuts = self.cuts.iter().map(|(a, b)| (shift(*a), shift(*b))).collect();
         self.down = self.down.iter().map(|at| shift(*at)).collect();
     }

@@ -8,7 +8,7 @@ use wolfden_api::{Guid, Millis, Witness};
 use wolfden_engine::Lineage;
 use wolfden_engine::replica::VoterId;
 use wolfden_engine::state::{
-    ClusterState, GroupState, RemovalCause, ResourceState, WitnessLocation,
+    ClusterState, GroupState, Origin, RemovalCause, ResourceState, WitnessLocation,
 };
 
 use crate::Format;
@@ -52,7 +52,8 @@ pub(crate) fn added_field(field: &str, old: &Fields<'_>) -> Option<Vec<u8>> {
         | "Resource.is_restart_requested"
         | "WitnessLocation.lacks_resource_folder" => encode(false),
         "Node.has_disk_connectivity" => encode(true),
-        "Node.admitted_at" => encode(0_u64),
+        "Capacity.balances_since" | "Group.requested_at" | "Node.admitted_at" => encode(0_u64),
+        "Group.origin" | "Node.origin" | "Resource.origin" => encode(Origin::default()),
         "NodeCommand::NodeFenced.isolation_delay" => encode(Millis(0)),
         "Group.state_sequence" | "Resource.state_sequence" => encode(0_u32),
         "Group.counted_state" => encode(GroupState::Offline),

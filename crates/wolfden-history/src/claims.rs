@@ -4,13 +4,12 @@
 //! really happened. Objects are given by name. In a `text!` template, words between asterisks are
 //! emphasized.
 
+use super::cuts::{CutStatus, Cuts};
 use super::nodes::Votes;
 use super::output::{NamedKind, NodeStatus, Outage, Text};
-use super::record::Cuts;
 use super::sentences::{NO_AGREEMENT, describe_length, describe_missing_votes};
 use super::text::{
-    CutStatus, SystemNames, format_duration, list, names_or_count, node, nodes, plural, role,
-    roles, text,
+    SystemNames, format_duration, list, names_or_count, node, nodes, plural, role, roles, text,
 };
 
 /// One sentence of a headline.
@@ -74,7 +73,7 @@ pub enum Claim {
         nodes: Vec<String>,
     },
     NoNodeResponding,
-    /// All that a lab or the simulator has cut.
+    /// All that a lab or the simulator has cut or slowed down.
     Cut(Box<Cuts>),
     NoHeartbeats {
         receiver: String,
@@ -86,6 +85,10 @@ pub enum Claim {
     },
 
     // ---- roles ----
+    /// Faults are injected into the entry points of these resources.
+    Injected {
+        resources: Vec<String>,
+    },
     NoRolesDown,
     NoRolesRunning,
     NotAllRolesOnline,
@@ -220,6 +223,10 @@ impl Claim {
                 text!("Not all nodes are connected on {}.", list(names.collect()))
             }
 
+            Claim::Injected { resources } => text!(
+                "A fault is injected into {}.",
+                names_or_count(NamedKind::Resource, "resources", resources)
+            ),
             Claim::NoRolesDown => text!("No roles are down."),
             Claim::NoRolesRunning => text!("No roles are running."),
             Claim::NotAllRolesOnline => text!("Not all roles are online."),

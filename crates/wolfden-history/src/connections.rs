@@ -6,11 +6,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use wolfden_engine::quorum::NoVote;
 
 use super::WITNESS;
+use super::cuts::{CutStatus, Cuts};
 use super::fold::HistoryState;
 use super::nodes::{NodeTrack, Votes};
 use super::output::{CutSpan, NodeStatus, QuorumStatus};
-use super::record::{Cuts, Heartbeats, Member, MemberState, Membership};
-use super::text::{CutStatus, nodes};
+use super::record::{Heartbeats, Member, MemberState, Membership};
+use super::text::nodes;
 
 /// What is true of the votes, apart from their count.
 #[derive(Clone, Debug, PartialEq, Eq)]

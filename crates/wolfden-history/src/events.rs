@@ -5,9 +5,10 @@
 //! with what really happened.
 
 use super::commands::{Command, CommandKind};
+use super::cuts::Cuts;
 use super::nodes::Votes;
 use super::output::{IncidentKind, IncidentPhase, NamedKind, Outage};
-use super::record::{Cuts, Delay, StopReason};
+use super::record::{Delay, StopReason};
 
 /// One thing that happened. In a cause that concerns a node, `roles` lists what the node hosted.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -210,12 +211,16 @@ pub enum Event {
         outage: Outage,
         /// A part of the role kept serving throughout the outage.
         is_partial: bool,
+        /// Its top-level resources that are wanted, but have never come online.
+        missing: Vec<String>,
     },
     /// A role serves again after an administrator has taken it offline or restarted it.
     BroughtOnline {
         role: String,
         node: String,
         offline_ms: u64,
+        /// As in [`Event::Back`].
+        missing: Vec<String>,
     },
     /// A role was taken offline during an outage.
     TakenOffline {
@@ -328,6 +333,14 @@ impl Event {
             | Self::Back { .. }
             | Self::BroughtOnline { .. }
             | Self::TakenOffline { .. } => IncidentPhase::Recovery,
+        }
+    }
+
+    /// The resources that a role lacks although it serves.
+    pub(super) fn missing(&self) -> &[String] {
+        match self {
+            Self::Back { missing, .. } | Self::BroughtOnline { missing, .. } => missing,
+            _ => &[],
         }
     }
 

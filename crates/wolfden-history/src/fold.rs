@@ -13,7 +13,9 @@ use wolfden_engine::{Activity, Lineage};
 
 use super::commands::{Command, CommandKind};
 use super::connections::Ballot;
+use super::cuts::Cuts;
 use super::events::{Event, NodeDelay};
+use super::faults::{FaultInForce, FaultSpan};
 use super::headline::HeadlineContent;
 use super::incidents::{ActiveCut, Incidents};
 use super::nodes::{NodeTrack, Votes};
@@ -21,8 +23,8 @@ use super::output::{
     BallotSpan, Headline, History, NamedKind, NodeLane, QuorumSpan, ResourceLane, RoleStatus, Side,
     SidesSpan, WitnessSpan, WitnessStatus,
 };
-use super::record::{Cuts, Fact, Membership, Record, Replicated, Role, Version};
-use super::roles::{RoleCounts, RoleTrack};
+use super::record::{Fact, Membership, Record, Replicated, Role, Version};
+use super::roles::{InjectedFault, Request, Requests, RoleCounts, RoleTrack};
 use super::spans::Spans;
 use super::text::{SystemNames, sort_key};
 
@@ -65,11 +67,15 @@ pub(super) struct HistoryState {
     pub(super) ballots: Spans<Ballot>,
     pub(super) witness: Spans<(WitnessStatus, Option<String>)>,
     pub(super) incidents: Incidents,
-    /// When the last command was given, and its incident.
-    pub(super) last_command: Option<(u64, u64)>,
+    pub(super) requests: Requests,
+    /// When the link between each pair of sites was last changed.
+    pub(super) link_changes: BTreeMap<[String; 2], u64>,
+    /// By resource: the faults that were injected into it, oldest first.
+    pub(super) injected: BTreeMap<Guid, Vec<InjectedFault>>,
     /// See [`Fact::SettingUp`].
     is_setting_up: bool,
     pub(super) headlines: Spans<HeadlineContent>,
+    pub(super) faults: Spans<Vec<FaultInForce>>,
     /// Whether anything about nodes has changed since the last update.
     pub(super) are_nodes_dirty: bool,
     /// The roles that may have changed since the last update.
@@ -141,7 +147,13 @@ impl HistoryState {
             Fact::Process { node, state } => self.on_process(node, *state),
             Fact::NodeDeleted { node } => self.on_node_deleted(node),
             Fact::Cuts(cuts) => self.on_cuts(cuts),
-            Fact::Command(command) => self.on_command(command),
+            Fact::Command(command) => self.on_command(command, None),
+            Fact::FaultApplied { node, resource, entry_point, is_harmful } => {
+                self.on_fault_applied(node, *resource, *entry_point, *is_harmful);
+            }
+            Fact::KilledWithStorage { node, resources } => {
+                self.on_killed_with_storage(node, resources)
+            }
             Fact::SettingUp(is_setting_up) => self.is_setting_up = *is_setting_up,
             Fact::Stalled { length_ms } => {
                 self.incidents.add_stall(record.at.saturating_sub(*length_ms), record.at)
@@ -163,7 +175,8 @@ impl HistoryState {
             return;
         }
 
-        if std::mem::take(&mut self.are_nodes_dirty) {
+        let have_nodes_changed = std::mem::take(&mut self.are_nodes_dirty);
+        if have_nodes_changed {
             self.choose_lineage();
             self.update_nodes();
         }
@@ -174,6 +187,7 @@ impl HistoryState {
             }
             let headline = self.headline();
             self.headlines.set(self.now, headline);
+            self.update_faults(have_nodes_changed);
         }
     }
 
@@ -200,7 +214,7 @@ impl HistoryState {
             // A node that starts or catches up applies commands that are long over.
             Replicated::Commands(commands) => {
                 if is_newest && self.has_had_quorum && lineage == self.lineage {
-                    commands.iter().for_each(|command| self.on_command(command));
+                    commands.iter().for_each(|command| self.on_command(command, Some(index)));
                 }
             }
             Replicated::Membership(membership) => {
@@ -247,8 +261,8 @@ impl HistoryState {
     }
 
     /// Adds a command to an incident, to which the node or role that it concerns then attributes
-    /// what follows.
-    fn on_command(&mut self, command: &Command) {
+    /// what follows. `index` is that of its log entry, if it has one.
+    fn on_command(&mut self, command: &Command, index: Option<u64>) {
         if self.is_setting_up || self.from.is_none() {
             return;
         }
@@ -259,6 +273,9 @@ impl HistoryState {
             Some((NamedKind::Node, name)) => Some(name),
             _ => None,
         };
+        if let CommandKind::Link { sites, .. } = &command.kind {
+            self.link_changes.insert(sites.clone(), now);
+        }
         let number = match (&command.kind, node) {
             (CommandKind::Link { sites, quality }, _) if quality.is_ideal() => {
                 let impaired_in = self.incidents.impaired_links.remove(sites);
@@ -285,7 +302,7 @@ impl HistoryState {
             }
             _ => self.add_role_command(command),
         };
-        self.last_command = Some((now, number));
+        self.requests.add(Request { at: now, index, role: command.role.clone(), incident: number });
     }
 
     fn forget_deleted_lanes(&mut self) {
@@ -427,6 +444,9 @@ impl HistoryState {
         let cuts = self.cuts.iter(to).filter(|(_, _, cuts)| !cuts.is_empty());
         let cuts = cuts.map(|(from, to, cuts)| self.cut_span(from, to, cuts));
 
+        let faults =
+            self.faults.iter(to).map(|(from, _, all)| FaultSpan { from, in_force: all.clone() });
+
         let mut headlines: Vec<Headline> =
             self.headlines.iter(to).map(|(from, _, content)| content.at(from)).collect();
         headlines.extend(self.headline_about_missing_answers().map(|content| content.at(to)));
@@ -446,6 +466,7 @@ impl HistoryState {
             ballots: ballots.collect(),
             witness: if has_witness { witness().collect() } else { Vec::new() },
             cuts: cuts.collect(),
+            faults: faults.collect(),
             incidents: self.incidents.describe(to, &self.system_names, self.waits()),
             headlines,
             not_answering: not_answering.collect(),

@@ -154,6 +154,7 @@ impl HistoryState {
         let mut cluster_problems = self.quorum_problems(votes);
         cluster_problems.extend(node_problems);
         cluster_problems.extend(self.link_problems());
+        cluster_problems.extend(self.injected_faults());
         cluster_problems.sort_by_key(|problem| !problem.is_serious);
 
         let severity = if cluster_problems.is_empty() && role_problems.is_empty() {
@@ -359,7 +360,9 @@ impl HistoryState {
         let impaired_networks =
             self.membership().map_or(&[][..], |membership| &membership.impaired_networks);
 
-        if let Some(cuts) = self.cuts.last().filter(|cuts| !cuts.is_empty()) {
+        if let Some(cuts) =
+            self.cuts.last().filter(|cuts| !cuts.is_empty() || !cuts.slow_links.is_empty())
+        {
             claims.push(Claim::Cut(Box::new(cuts.clone())));
         } else if let Some((receiver, sender)) = unheard.next() {
             claims.push(Claim::NoHeartbeats { receiver: receiver.clone(), sender: sender.clone() });
@@ -372,6 +375,12 @@ impl HistoryState {
         }
 
         claims.into_iter().map(Problem::minor).collect()
+    }
+
+    fn injected_faults(&self) -> Option<Problem> {
+        let resources: Vec<String> =
+            self.resources_with_faults().map(|(_, name)| name.clone()).collect();
+        (!resources.is_empty()).then(|| Problem::minor(Claim::Injected { resources }))
     }
 
     fn chance_of_witness(&self, votes: &Votes) -> Option<Claim> {

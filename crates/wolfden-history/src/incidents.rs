@@ -11,10 +11,11 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use super::commands::{Command, CommandKind};
+use super::cuts::Cuts;
 use super::events::{Event, NodeDelay};
 use super::nodes::Votes;
 use super::output::{Incident, IncidentKind, IncidentPhase, Outage};
-use super::record::{Cuts, Delay};
+use super::record::Delay;
 use super::text::SystemNames;
 
 /// How many incidents are kept.

@@ -22,7 +22,9 @@ mod builder;
 mod claims;
 mod commands;
 mod connections;
+mod cuts;
 mod events;
+mod faults;
 mod fold;
 mod headline;
 mod incidents;
@@ -45,7 +47,9 @@ pub use self::availability::Availability;
 pub use self::builder::HistoryBuilder;
 pub use self::claims::{Claim, PlacedRoles, Roles};
 pub use self::commands::{Command, CommandKind};
+pub use self::cuts::Cuts;
 pub use self::events::{Assignment, Event, NodeDelay, Silence, TimedEvent};
+pub use self::faults::{FaultCategory, FaultInForce, FaultSpan};
 pub use self::nodes::Votes;
 pub use self::observer::{NodeObserver, StateObserver};
 pub use self::output::{
@@ -55,11 +59,12 @@ pub use self::output::{
     TextPart, WitnessSpan, WitnessStatus,
 };
 pub use self::record::{
-    Cuts, Delay, Fact, FailureDecision, Heartbeats, Member, MemberState, Membership, NodeRecords,
-    NodeReport, Process, Record, RecordCursor, Replicated, Role, RoleResource, StopReason, Version,
-    Witness,
+    Delay, Fact, FailureDecision, Heartbeats, Member, MemberState, Membership, NodeRecords,
+    NodeReport, Origin, Process, Record, RecordCursor, Replicated, Role, RoleResource, StopReason,
+    Trigger, Version, Witness,
 };
 pub use self::recorder::Recorder;
+pub use self::roles::AppliedFault;
 pub use self::text::format_duration;
 
 /// The name of the witness among the voters.

@@ -25,8 +25,8 @@ use wolfden_view::{why_node_has_no_vote, why_witness_has_no_vote};
 
 use super::commands::Lookup;
 use super::record::{
-    Fact, FailureDecision, Heartbeats, Member, MemberState, Membership, NodeReport, Record,
-    Replicated, Role, RoleResource, StopReason, Version, Witness,
+    Fact, FailureDecision, Heartbeats, Member, MemberState, Membership, NodeReport, Origin, Record,
+    Replicated, Role, RoleResource, StopReason, Trigger, Version, Witness,
 };
 
 /// How often a node checks which nodes it can hear, unless its membership phase changes.
@@ -553,7 +553,22 @@ fn role(state: &ClusterState, group: &Group) -> Role {
         stop_reason: stop_reason(state, group),
         waiting: waiting_reasons(state, group),
         resources: state.with_top_level(group.id).map(resource).collect(),
+        origin: origin(state, group),
     }
+}
+
+fn origin(state: &ClusterState, group: &Group) -> Option<Origin> {
+    use wolfden_engine::state::Trigger as Recorded;
+    let trigger = match group.origin.trigger {
+        Recorded::Unknown => return None,
+        Recorded::Request => Trigger::Request,
+        Recorded::NodeLoss(node) => Trigger::NodeLoss(node_name(state, node)),
+        Recorded::NodeStop(node) => Trigger::NodeStop(node_name(state, node)),
+        Recorded::NodeReturn(node) => Trigger::NodeReturn(node_name(state, node)),
+        Recorded::Failure(role) => Trigger::Failure(role),
+        Recorded::Surroundings | Recorded::Timer => Trigger::Other,
+    };
+    Some(Origin { index: group.origin.index, trigger })
 }
 
 /// See [`Role::waiting`].

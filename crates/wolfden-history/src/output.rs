@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::claims::Claim;
 use super::events::TimedEvent;
+use super::faults::FaultSpan;
 
 /// What ran where and when, what went wrong, and what to say about it.
 ///
@@ -36,6 +37,8 @@ pub struct History {
     /// The times during which a lab or the simulator had cut something, oldest first. Not
     /// contiguous.
     pub cuts: Vec<CutSpan>,
+    /// What has been done to the cluster and not undone, with one span for each change.
+    pub faults: Vec<FaultSpan>,
     /// Oldest first.
     pub incidents: Vec<Incident>,
     /// One for each change, oldest first; the last one holds now. Empty if there are no records.

@@ -2,17 +2,16 @@
 //! later record of the same object replaces an earlier one, and the latest record of each object is
 //! a complete starting point.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
-use wolfden_api::Guid;
+use wolfden_api::{EntryPointKind, Guid};
 use wolfden_engine::quorum::NoVote;
 use wolfden_engine::state::{HeartbeatSettings, MoveKind};
 use wolfden_engine::{Activity, Lineage, MembershipPhase};
-use wolfden_view::active_faults::ActiveFaults;
-use wolfden_view::lab::LabView;
 
 use super::commands::Command;
+use super::cuts::Cuts;
 
 /// A fact, and since when it holds.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -65,6 +64,12 @@ pub enum Fact {
     Cuts(Cuts),
     /// From a node, a lab or the simulator: a command that does not go through the replicated log.
     Command(Command),
+    /// From a node: its monitor has applied an injected fault to a call. See
+    /// [`AppliedFault`](crate::AppliedFault).
+    FaultApplied { node: String, resource: Guid, entry_point: EntryPointKind, is_harmful: bool },
+    /// From a lab: it has killed programs of these resources, which had files open on a disk when
+    /// it cut the node's path to the storage.
+    KilledWithStorage { node: String, resources: BTreeSet<Guid> },
     /// From a lab: whether it is applying its starting configuration, which is not an incident.
     SettingUp(bool),
     /// From a node: it was held up for this long, until the time of the record.
@@ -266,6 +271,32 @@ pub struct Role {
     /// Why the cluster does not start it although it should be online, one clause each.
     pub waiting: Vec<String>,
     pub resources: Vec<RoleResource>,
+    /// What began its latest move, start or failure. `None` in an imported log, and in what an
+    /// earlier release has recorded or stored.
+    #[serde(default)]
+    pub origin: Option<Origin>,
+}
+
+/// The engine's [`Origin`](wolfden_engine::state::Origin), with nodes by name.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "PascalCase")]
+pub struct Origin {
+    /// The log index of the command that began the work.
+    pub index: u64,
+    pub trigger: Trigger,
+}
+
+/// See [`wolfden_engine::state::Trigger`].
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Trigger {
+    Request,
+    NodeLoss(String),
+    NodeStop(String),
+    NodeReturn(String),
+    /// A resource of this role has failed.
+    Failure(Guid),
+    /// A timer, or a change of a node's networks, storage or libraries.
+    Other,
 }
 
 /// A decision of the restart policy other than a failover.
@@ -330,54 +361,6 @@ pub enum Process {
     Crashed,
     /// The service has exited on request, or in order to restart.
     Stopped,
-}
-
-/// All that a lab or the simulator has cut.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "PascalCase")]
-pub struct Cuts {
-    pub faults: ActiveFaults,
-    /// For the name of each network in `faults`, an identifier that survives a rename.
-    #[serde(default)]
-    pub network_ids: BTreeMap<String, Guid>,
-    /// Sites without power.
-    pub sites: BTreeSet<String>,
-    /// Resources whose device is at a site without power or behind a cut site link, each with the
-    /// nodes that cannot reach it.
-    #[serde(default)]
-    pub device_paths: BTreeMap<String, BTreeSet<String>>,
-    /// As in [`LabView::limitations`].
-    #[serde(default)]
-    pub limitations: BTreeSet<String>,
-}
-
-impl Cuts {
-    /// These faults alone. `network_ids` has the identifier of at least each network that they name.
-    #[must_use]
-    pub fn new(faults: ActiveFaults, mut network_ids: BTreeMap<String, Guid>) -> Cuts {
-        network_ids.retain(|name, _| {
-            faults.cables.iter().any(|(_, network)| network == name)
-                || faults.network_links.iter().any(|(_, _, network)| network == name)
-        });
-        Cuts { faults, network_ids, ..Cuts::default() }
-    }
-}
-
-impl From<&LabView> for Cuts {
-    fn from(lab: &LabView) -> Cuts {
-        // A lab identifies its networks by their numbers.
-        let network_ids = lab.network_names.iter().cloned().zip((1..).map(Guid)).collect();
-        Cuts {
-            limitations: lab.limitations.iter().cloned().collect(),
-            sites: lab
-                .sites
-                .iter()
-                .filter(|site| site.down)
-                .map(|site| site.name.clone())
-                .collect(),
-            ..Cuts::new(lab.faults.clone(), network_ids)
-        }
-    }
 }
 
 /// The records that one incarnation of a node's service has made since a cursor.

@@ -7,7 +7,6 @@ use std::collections::{BTreeMap, VecDeque};
 use wolfden_api::{Guid, Millis, Time};
 use wolfden_engine::{Activity, Effect, Engine};
 
-use super::commands::Command;
 use super::observer::{NodeObserver, StateObserver};
 use super::record::{
     Delay, Fact, Membership, NodeRecords, Record, RecordCursor, Replicated, Role, Version,
@@ -72,9 +71,9 @@ impl Recorder {
         self.append(vec![Record { at: at.0, fact }]);
     }
 
-    /// Records a command that only this node has received.
-    pub fn record_command(&mut self, at: Time, command: Command) {
-        self.append(vec![Record { at: at.0, fact: Fact::Command(command) }]);
+    /// Records something that only this node knows, such as a command that only it has received.
+    pub fn record(&mut self, at: Time, fact: Fact) {
+        self.append(vec![Record { at: at.0, fact }]);
     }
 
     pub(super) fn append(&mut self, records: Vec<Record>) {
@@ -157,6 +156,8 @@ impl CompactedState {
             | Fact::Process { .. }
             | Fact::NodeDeleted { .. }
             | Fact::Command(_)
+            | Fact::FaultApplied { .. }
+            | Fact::KilledWithStorage { .. }
             | Fact::SettingUp(_)
             | Fact::Cuts(_) => {}
         }
@@ -226,6 +227,7 @@ mod tests {
             failure_decision: None,
             may_run_isolated: false,
             stop_reason: None,
+            origin: None,
             waiting: Vec::new(),
             resources: vec![app],
         };

@@ -10,6 +10,7 @@ use wolfden_engine::wording::join_list;
 
 use super::WITNESS;
 use super::commands::{Command, CommandKind};
+use super::cuts::{CutStatus, Cuts};
 use super::events::{Assignment, Event, TimedEvent};
 use super::incidents::{Draft, Item, REACTION_MS, Step};
 use super::nodes::Votes;
@@ -17,10 +18,9 @@ use super::output::{
     Incident, IncidentCause, IncidentKind, IncidentPhase, IncidentStep, NamedKind, Outage,
     QuorumStatus, Text,
 };
-use super::record::{Cuts, Delay, StopReason};
+use super::record::{Delay, StopReason};
 use super::text::{
-    CutStatus, MAX_NAMES, SystemNames, format_duration, list, names_or_count, node, nodes, plural,
-    roles, text,
+    MAX_NAMES, SystemNames, format_duration, list, names_or_count, node, nodes, plural, roles, text,
 };
 
 /// A step shows at most this many deciding reasons.
@@ -498,6 +498,11 @@ impl Step {
         self.events().filter_map(Event::name)
     }
 
+    /// The resources without which its roles serve.
+    fn missing(&self) -> impl Iterator<Item = &String> {
+        self.events().flat_map(Event::missing)
+    }
+
     fn cuts(&self) -> Cuts {
         let mut all = Cuts::default();
         for event in self.events() {
@@ -682,7 +687,6 @@ impl Step {
             Event::MoveAsked { .. } => text!("{} began to move", subject),
             Event::FailingBack { .. } => text!("{} began to fail back", subject),
             Event::OfflineAsked { .. } => text!("{} {} taken offline", subject, was),
-            Event::BroughtOnline { .. } => text!("{} came online", subject),
             Event::DrainFailed { .. } => text!("{} could not be drained", subject),
             Event::Evicted { .. } => text!("{} {} evicted", subject, was),
             Event::Quarantined { .. } => text!("{} {} quarantined", subject, was),
@@ -732,6 +736,13 @@ impl Step {
             Event::Restored(_) => self.cuts().describe(CutStatus::Restored),
             Event::Joined { .. } => text!("{} joined the cluster", subject),
             Event::QuorumBack => text!("quorum was regained"),
+            Event::Back { .. } | Event::BroughtOnline { .. } if self.missing().next().is_some() => {
+                let missing = names_or_count(NamedKind::Resource, "resources", self.missing());
+                let is_all = self.events().all(|event| !event.missing().is_empty());
+                let extent = if is_all { "partly online" } else { "online" };
+                text!("{} {} {}, without {}", subject, was, extent, missing)
+            }
+            Event::BroughtOnline { .. } => text!("{} came online", subject),
             Event::Back { .. } => text!("{} {} online again", subject, was),
             Event::TakenOffline { .. } => {
                 text!("{} {} taken offline before recovering", subject, was)
@@ -813,6 +824,9 @@ impl Step {
             Event::Restored(_) => "restored".to_owned(),
             Event::Joined { .. } => about("joined"),
             Event::QuorumBack => "quorum regained".to_owned(),
+            Event::Back { .. } | Event::BroughtOnline { .. } if self.missing().next().is_some() => {
+                about("partly online")
+            }
             Event::Back { .. } => {
                 format!("{} is back", self.names().last().map_or("", String::as_str))
             }

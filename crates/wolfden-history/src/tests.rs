@@ -139,6 +139,7 @@ fn web() -> Fact {
         failure_decision: None,
         may_run_isolated: false,
         stop_reason: None,
+        origin: None,
         waiting: Vec::new(),
         moving_to: None,
         resources: vec![app],

@@ -325,6 +325,7 @@ impl<'a> Converter<'a> {
                 failure_decision: None,
                 may_run_isolated: false,
                 stop_reason: None,
+                origin: None,
                 waiting: Vec::new(),
                 moving_to: None,
                 resources: Vec::new(),

@@ -9,7 +9,7 @@ use std::fmt;
 use wolfden_api::link::LinkQuality;
 use wolfden_api::{EntryPointKind, Millis, Time, call};
 use wolfden_view::admin_command::verbs::StartNode;
-use wolfden_view::wait::{Goal, QuietPeriod, Wait};
+use wolfden_view::wait::{FaultWait, Goal, QuietPeriod, Wait};
 
 use crate::scenario::quote_name;
 pub use wolfden_api::monitor::poller::Poll;
@@ -342,7 +342,17 @@ impl Fault {
         };
         let quiet_period =
             if is_revealed_by_heartbeats { QuietPeriod::Fault } else { QuietPeriod::None };
-        Wait::for_nodes(nodes, goal, at, quiet_period)
+        let affects_networks = matches!(
+            self,
+            Fault::Link { .. }
+                | Fault::Network { .. }
+                | Fault::Cables { .. }
+                | Fault::Site { .. }
+                | Fault::RepairLinks
+                | Fault::Partition { .. }
+        );
+        let fault = FaultWait { at, quiet_period, affects_networks };
+        Wait { nodes, goal, fault: Some(fault), ..Wait::default() }
     }
 }
 

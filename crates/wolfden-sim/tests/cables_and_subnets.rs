@@ -101,3 +101,18 @@ fn two_unreachable_interfaces_log_a_partition() {
          expect event 1129",
     );
 }
+
+#[test]
+fn network_without_heartbeats_is_up_and_shows_only_pulled_cables() {
+    let script = r#"nodes 3 networks 2
+        set Role 0 of "Cluster Network 2"
+        begin
+        cut network 2 n1 n2
+        wait 1min
+        expect network "Cluster Network 2" Up
+        expect network "Cluster Network 2" of n1 Up
+        cluster lab cut network 2 of n1 --wait
+        expect network "Cluster Network 2" of n1 Failed
+        expect network "Cluster Network 2" Up"#;
+    assert_eq!(wolfden_sim::scenario::run(script).failures, []);
+}

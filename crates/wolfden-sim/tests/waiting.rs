@@ -222,3 +222,101 @@ fn return_of_a_node_waits_for_its_vote_while_a_failed_witness_votes() {
         cluster lab restore n1 n4 --wait; expect votes n1 n4 witness; expect witness on n4";
     check("nodes 4 timing real\ndisk W\nquorum node and disk W", lines, None);
 }
+
+/// The witness lost its vote minutes ago and cannot get it back, so no vote will move.
+#[test]
+fn full_witness_delays_no_command() {
+    for witness in ["disk Q\nquorum node and disk Q", "share Q\nquorum node and share Q"] {
+        let setup = format!("{}\n{witness}", WEB.replace("nodes 3", "nodes 4"));
+        let lines = "device Q is full; write at n1; at 5min; cluster node drain n1 --wait; \
+            cluster node resume n1 --failback immediate --wait; at 315s; expect Web Online on n1";
+        check(&setup, lines, None);
+    }
+}
+
+/// Other is on n3, and fails for good or hangs while the command starts Web.
+#[test]
+fn unrelated_failure_neither_fails_nor_delays_a_command() {
+    let setup = format!(
+        "{WEB}\ngroup Other on n3\nresource Job in Other set IsAlivePollInterval 1000\nonline Other"
+    );
+    for (before, command) in [
+        ("wait 1ms", "node drain n1"),
+        ("wait 1ms", "group move Web n2"),
+        ("cluster node drain n1 --wait", "node resume n1 --failback immediate"),
+    ] {
+        for (fault, state) in [("fails online", "Failed"), ("hangs online", "Pending")] {
+            let lines = format!(
+                "{before}; at 10s; Job {fault}; Job fails IsAlive; cluster {command} --wait; \
+                 expect Web Online; expect Other {state}; at 15s"
+            );
+            check(&setup, &lines, None);
+        }
+    }
+}
+
+#[test]
+fn role_that_fails_after_a_drain_has_moved_it_fails_the_drain() {
+    let setup = format!(
+        "{WEB}\ngroup Quick on n1 set FailoverThreshold 0\n\
+         resource Job in Quick set IsAlivePollInterval 1000 RestartAction 0\nonline Quick"
+    );
+    let drain = "cluster node drain n1 --wait";
+    let failure = Some((drain, "'Quick' ended in state Failed"));
+    check(&setup, &format!("Job fails IsAlive on n2 n3; {drain}"), failure);
+}
+
+#[test]
+fn node_that_has_forced_quorum_is_evicted_only_when_others_have_votes() {
+    let forced = "kill n1 n2 n3 n4 n5; force n1; until settled; start n2; until settled";
+    let setup = WEB.replace("nodes 3", "nodes 5");
+    let evict = "cluster node evict n1 --wait";
+    let survives = "after 2min; expect quorum kept at n2; expect Web Online";
+    check(&setup, &format!("{forced}; {evict}; {survives}"), Some((evict, "has forced quorum")));
+    check(&setup, &format!("{forced}; start n3; until settled; {evict}; {survives}"), None);
+}
+
+#[test]
+fn eviction_that_would_cost_quorum_is_refused() {
+    for (before, node) in [
+        ("set NodeWeight 0 of n3; cluster node stop n2 --wait", "n1"),
+        ("dynamic quorum off; cluster lab kill n3 --wait", "n2"),
+    ] {
+        let evict = format!("cluster node evict {node} --wait");
+        let lines = format!("{before}; {evict}; after 1min; expect quorum kept at n1");
+        check(WEB, &lines, Some((&evict, "would lose quorum")));
+    }
+    check(WEB, "dynamic quorum off; cluster node evict n2 --wait; expect votes n1 n3", None);
+
+    // Neither a node that is being evicted nor a failed witness without a vote will be missed.
+    let both = "dynamic quorum off; App takes 9s offline; evict n1; cluster node evict n2 --wait";
+    let alone = "until settled; expect votes n3; expect Web Online on n3";
+    check(WEB, &format!("{both}; {alone}"), None);
+    let in_turn = "cut witness; until settled; dynamic quorum off; cluster node evict n1 --wait; \
+        cluster node evict n2 --wait";
+    check(
+        &format!("{WEB}\nshare Q\nquorum node and share Q"),
+        &format!("{in_turn}; {alone}"),
+        None,
+    );
+}
+
+#[test]
+fn drain_awaits_and_judges_a_role_that_was_already_stopping() {
+    let restart = "App takes 3s offline; restart App";
+    let drain = "cluster node drain n1 --wait";
+    check(WEB, &format!("{restart}; {drain}; expect Web Online on n2"), None);
+    let lines = format!("{restart}; App fails online on n2 n3; {drain}");
+    check(WEB, &lines, Some((drain, "Failed")));
+}
+
+#[test]
+fn start_of_a_node_awaits_a_moving_role_only_if_that_will_fail_back() {
+    let setup = format!("{WEB}\nset AutoFailbackType 1 of Web");
+    let unrelated = "cluster node stop n3 --wait; App takes 90s offline; move Web to n2; \
+        cluster node start n3 --wait; at 20s";
+    check(&setup, unrelated, None);
+    let failback = "cluster node stop n1 --wait; App takes 20s offline; cluster node drain n2; \
+        cluster node start n1 --wait; expect Web Online on n1";
+    check(&setup, failback, None);
+}

@@ -47,6 +47,8 @@ pub struct LocalStatus {
     pub busy_counts: Vec<u64>,
     /// The nodes' reports on whether they reach the quorum device.
     pub reach_reports: wolfden_engine::ReachReports,
+    /// What the leader has decided about the votes.
+    pub votes: wolfden_engine::VoteStatus,
 }
 
 impl LocalStatus {
@@ -66,6 +68,7 @@ impl LocalStatus {
             prevent_quorum: engine.config().prevent_quorum,
             busy_counts,
             reach_reports: engine.reach_reports().clone(),
+            votes: engine.vote_status(),
         }
     }
 }

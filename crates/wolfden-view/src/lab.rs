@@ -140,6 +140,10 @@ pub struct SiteLinkView {
     pub to: String,
     #[cfg_attr(feature = "schema", schema(value_type = LinkQualitySchema))]
     pub quality: LinkQuality,
+    /// What the link was designed with. Present only while a fault makes it worse.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "schema", schema(value_type = Option<LinkQualitySchema>))]
+    pub designed: Option<LinkQuality>,
 }
 
 impl SiteLinkView {
@@ -152,6 +156,7 @@ impl SiteLinkView {
             from: from.into(),
             to: to.into(),
             quality,
+            designed: sites.quality_before_fault(from, to),
         };
         sites.links().map(view).collect()
     }

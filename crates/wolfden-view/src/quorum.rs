@@ -11,8 +11,9 @@ use clusreg::VecSet;
 use serde::{Deserialize, Serialize};
 use wolfden_api::{Millis, NodeId, Witness};
 use wolfden_engine::quorum::{self, Model, NoVote, NodeVote, Votes, WitnessVote};
+use wolfden_engine::replica::VoterChange;
 use wolfden_engine::state::{ClusterState, Node, NodeState, ResourceState, WitnessState};
-use wolfden_engine::{Reach, ReachReport, ReachReports};
+use wolfden_engine::{Reach, ReachReport, ReachReports, VoteDecision};
 
 use super::ViewContext;
 use crate::lookup;
@@ -333,6 +334,27 @@ fn witness_view(
     }
 }
 
+/// What the leader is about to do to the votes, or cannot do; `None` if they need no change.
+fn explain_decision(state: &ClusterState, decision: VoteDecision) -> Option<String> {
+    let describe = |change| match change {
+        VoterChange::AddLearner(voter) => {
+            format!("copy the database to {}", state.voter_name(voter))
+        }
+        VoterChange::Promote(voter) => format!("give {} a vote", state.voter_name(voter)),
+        VoterChange::Demote(voter) | VoterChange::Remove(voter) => {
+            format!("take the vote from {}", state.voter_name(voter))
+        }
+    };
+    Some(match decision {
+        VoteDecision::Unnecessary => return None,
+        VoteDecision::Due(change) => format!("The cluster is about to {}.", describe(change)),
+        VoteDecision::Blocked { change: Some(change), by } => {
+            format!("The cluster cannot {} yet, because {by}.", describe(change))
+        }
+        VoteDecision::Blocked { change: None, by } => format!("The votes may still change: {by}."),
+    })
+}
+
 /// Explains the votes in sentences, followed by any witness problems, forced quorum, and this
 /// node's lack of quorum. `healthy` means that the witness can be used.
 fn explanation(
@@ -376,6 +398,8 @@ fn explanation(
         sentences.push(text.to_owned());
     }
 
+    let decision = local.votes.decision.filter(|_| local.quorate);
+    sentences.extend(decision.and_then(|decision| explain_decision(state, decision)));
     for (node, report) in missing_reach(state, &local.reach_reports) {
         let name = lookup::node_name(state, node);
         if let Some(problem) = report.problem {

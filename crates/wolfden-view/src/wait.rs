@@ -8,24 +8,25 @@
 //! | `pending` | What will still change by itself? |
 //! | `deferred` | What will change only after a long timer, and is therefore reported instead? |
 //! | `machines` | What do only a lab and the simulator know? |
+//! | `consequences` | Which of these follow from the command? |
 //! | `goal` | Has the command's own object reached the state that it asked for? |
 //!
 //! A [`Wait`] combines these answers for one command.
 
+mod consequences;
 mod deferred;
 mod goal;
 mod machines;
 mod pending;
-
-use std::collections::{BTreeMap, BTreeSet};
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD as BASE64;
 use serde::{Deserialize, Serialize};
 use wolfden_api::codes::win32;
 use wolfden_api::object::Object;
-use wolfden_api::{Guid, Millis, NodeId, Operation, Refusal, Time, names};
-use wolfden_engine::state::{ClusterState, Group, NodeState, ResourceState};
+use wolfden_api::{Guid, Millis, Operation, Refusal, Time, names};
+use wolfden_engine::StateVersion;
+use wolfden_engine::state::{ClusterState, Group, ResourceState};
 
 pub use self::deferred::Deferred;
 pub use self::goal::Goal;
@@ -55,13 +56,16 @@ pub struct Wait {
     pub scope: Scope,
     /// Set if the command acts on machines, so that the survey should include [`Machines`].
     pub fault: Option<FaultWait>,
-    pub baseline: Baseline,
+    /// Where the log stood before the command. `None`: everything counts as its consequence.
+    pub before: Option<StateVersion>,
+    /// The log index after the command's last request. Later requests are those of others.
+    pub last_request: Option<u64>,
 }
 
 /// Which pending items a [`Wait`] waits for.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Scope {
-    /// Everything but its [`Baseline`]. This is what `--wait` means.
+    /// Those that follow from the command, or concern its own objects. This is what `--wait` means.
     #[default]
     Consequences,
     /// Only those that concern its target or its nodes. This is what cmdlets wait for on Windows.
@@ -77,27 +81,8 @@ pub struct FaultWait {
     /// When it happened, on the clock of the lab or the simulation.
     pub at: Time,
     pub quiet_period: QuietPeriod,
-}
-
-/// What was already pending or deferred before a command, and so is not one of its consequences.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Baseline {
-    nodes: BTreeSet<String>,
-    groups: BTreeMap<Guid, Course>,
-    /// The groups of the busy `nodes`, each with its node. They may be about to move anywhere.
-    departing: BTreeMap<Guid, String>,
-    networks: BTreeSet<String>,
-    has_votes: bool,
-    has_previous_timeouts: bool,
-    deferred: BTreeSet<Deferred>,
-}
-
-/// Where a pending group is heading. A command that changes this has affected the group.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-struct Course {
-    destination: NodeId,
-    is_owner_up: bool,
-    awaits_providers: bool,
+    /// It cuts or repairs links or cables.
+    pub affects_networks: bool,
 }
 
 /// The answer to "has this command finished?".
@@ -127,7 +112,8 @@ impl Wait {
     /// The wait for a fault, a repair, a start or a stop of these nodes, which happened `at`.
     #[must_use]
     pub fn for_nodes(nodes: Vec<String>, goal: Goal, at: Time, quiet_period: QuietPeriod) -> Wait {
-        Wait { nodes, goal, fault: Some(FaultWait { at, quiet_period }), ..Wait::default() }
+        let fault = FaultWait { at, quiet_period, affects_networks: false };
+        Wait { nodes, goal, fault: Some(fault), ..Wait::default() }
     }
 
     /// The wait for a change of `target` that asks for no particular state.
@@ -148,19 +134,17 @@ impl Wait {
         Wait { target: ChangeTarget::Quorum, scope: Scope::Target, ..Wait::default() }
     }
 
-    /// Excludes what was pending before the command, unless it concerns the command's own objects.
+    /// Excludes what began before the command, unless it concerns the command's own objects.
+    /// `before` is the [`Survey::version`] from that time.
     #[must_use]
-    pub fn after(mut self, mut baseline: Baseline) -> Wait {
-        baseline.nodes.retain(|node| !self.acts_on(node));
-        baseline.departing.retain(|_, node| !self.acts_on(node));
-        baseline.has_votes &= self.nodes.is_empty();
-        // Whoever brings nodes back wants to know everything that is still wrong.
-        if self.goal.starts_nodes() {
-            baseline.networks.clear();
-            baseline.deferred.clear();
-        }
-        self.baseline = baseline;
-        self
+    pub fn after(self, before: Option<StateVersion>) -> Wait {
+        Wait { before, ..self }
+    }
+
+    /// Excludes later requests. `state` includes all of the command's own.
+    #[must_use]
+    pub fn committed(self, state: &ClusterState) -> Wait {
+        Wait { last_request: Some(state.applied), ..self }
     }
 
     /// Whether anything that the command waits for is pending. This is cheaper than
@@ -184,14 +168,7 @@ impl Wait {
         }
 
         let mut deferred = survey.deferred();
-        deferred.retain(|item| !self.baseline.deferred.contains(item));
-        if let Some(state) = survey.state {
-            // An unrelated role that was starting may have failed in the meantime.
-            let providers = awaiting_providers(state);
-            deferred.retain(|item| {
-                item.group().is_none_or(|id| !self.was_already_pending(state, &providers, id))
-            });
-        }
+        deferred.retain(|item| survey.state.is_some_and(|state| self.has_deferred(item, state)));
 
         let failure = self.goal.check(self, survey, &deferred).err();
         let not_awaited = deferred.iter().map(Deferred::to_string).collect();
@@ -225,12 +202,11 @@ impl Wait {
         // A resource that has not begun to start may be waiting for anything, such as for another
         // group to free some memory.
         let awaits_anything = survey.state.is_some_and(|state| self.has_waiting_resource(state));
-        let providers = survey.state.map(awaiting_providers).unwrap_or_default();
         let is_awaited = move |item: &Pending| {
             awaits_anything
                 || self.concerns_target(item, survey.state)
                 || match self.scope {
-                    Scope::Consequences => !self.is_old(item, survey.state, &providers),
+                    Scope::Consequences => self.has_caused(item, survey),
                     Scope::Target => false,
                     Scope::Groups => item.is_group_activity(),
                 }
@@ -282,97 +258,12 @@ impl Wait {
             Pending::Resource { id, group, .. } => {
                 is_own_group(*group) || own_resource.is_some_and(|own| own.id == *id)
             }
-            Pending::Votes | Pending::QuorumLoss => self.target == ChangeTarget::Quorum,
+            Pending::Votes(_) | Pending::QuorumLoss => self.target == ChangeTarget::Quorum,
             // The state of any object is unknown until there is quorum.
             Pending::Quorum | Pending::NoQuorumHere => true,
             Pending::Network(_) | Pending::PreviousTimeouts | Pending::Detection(_) => false,
         }
     }
-
-    /// Whether the item was pending before the command, and the command has not affected it.
-    fn is_old(
-        &self,
-        item: &Pending,
-        state: Option<&ClusterState>,
-        providers: &BTreeSet<Guid>,
-    ) -> bool {
-        match item {
-            Pending::Node { name, .. } => self.baseline.nodes.contains(name),
-            Pending::Group { id: group, .. } | Pending::Resource { group, .. } => {
-                state.is_some_and(|state| self.was_already_pending(state, providers, *group))
-            }
-            Pending::Network(name) => self.baseline.networks.contains(name),
-            Pending::Votes => self.baseline.has_votes,
-            Pending::PreviousTimeouts => self.baseline.has_previous_timeouts,
-            Pending::Quorum
-            | Pending::QuorumLoss
-            | Pending::NoQuorumHere
-            | Pending::Detection(_) => false,
-        }
-    }
-
-    fn was_already_pending(
-        &self,
-        state: &ClusterState,
-        providers: &BTreeSet<Guid>,
-        group: Guid,
-    ) -> bool {
-        let course = state.groups.get(&group).map(|group| Course::of(state, providers, group));
-        self.baseline.departing.contains_key(&group)
-            || self.baseline.groups.get(&group).is_some_and(|before| Some(*before) == course)
-    }
-}
-
-impl Survey<'_> {
-    /// What is pending or deferred now, for [`Wait::after`].
-    #[must_use]
-    pub fn baseline(&self) -> Baseline {
-        let mut baseline = Baseline::default();
-        baseline.deferred.extend(self.deferred());
-        let Some(state) = self.state else { return baseline };
-
-        let providers = awaiting_providers(state);
-        for item in self.pending(QuietPeriod::None, Millis(0)) {
-            match item {
-                Pending::Node { name, activity } => {
-                    if let Some(node) = state.find_node(&name).filter(|_| activity.moves_groups()) {
-                        let owned = state.groups.values().filter(|group| group.owner == node.id);
-                        baseline.departing.extend(owned.map(|group| (group.id, name.clone())));
-                    }
-                    baseline.nodes.insert(name);
-                }
-                Pending::Group { id, .. } | Pending::Resource { group: id, .. } => {
-                    let course = Course::of(state, &providers, &state.groups[&id]);
-                    baseline.groups.insert(id, course);
-                }
-                Pending::Network(name) => {
-                    baseline.networks.insert(name);
-                }
-                Pending::Votes => baseline.has_votes = true,
-                Pending::PreviousTimeouts => baseline.has_previous_timeouts = true,
-                Pending::Quorum
-                | Pending::QuorumLoss
-                | Pending::NoQuorumHere
-                | Pending::Detection(_) => {}
-            }
-        }
-        baseline
-    }
-}
-
-impl Course {
-    fn of(state: &ClusterState, providers: &BTreeSet<Guid>, group: &Group) -> Course {
-        let owner = state.nodes.get(&group.owner);
-        Course {
-            destination: group.moving.as_ref().map_or(group.owner, |moving| moving.to),
-            is_owner_up: owner.is_some_and(|node| node.state == NodeState::Up),
-            awaits_providers: providers.contains(&group.id),
-        }
-    }
-}
-
-fn awaiting_providers(state: &ClusterState) -> BTreeSet<Guid> {
-    state.groups_awaiting_providers().map(|wait| wait.group.id).collect()
 }
 
 /// Whether operations change quorum settings, so that they wait up to [`VOTES_TIMEOUT`] for the

@@ -74,15 +74,12 @@ impl Monitor {
         /// Longer than any DeadlockTimeout.
         const FOREVER: Duration = Duration::from_millis(2 * u32::MAX as u64);
 
-        let Some(InjectedFault { fault, is_once, entry_point, .. }) =
-            self.faults.take(resource, call)
-        else {
+        let Some(injected) = self.faults.take(resource, call) else {
             enter();
             return Ok(());
         };
-        if is_once {
-            self.outbox.push(FromMonitor::FaultUsed { resource, entry_point });
-        }
+        let fault = injected.fault;
+        self.outbox.push(FromMonitor::FaultApplied(injected));
 
         let began = Instant::now();
         let effect = match fault {

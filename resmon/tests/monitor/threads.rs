@@ -78,7 +78,7 @@ fn calls_that_hang_do_not_hold_up_other_resources() {
     assert_eq!(service.call_and_wait(0, EntryPoint::Online), Status::Online);
     for id in 1..=HANGING {
         service.wait_for("a call that hangs", |message| {
-            matches!(message, FromMonitor::FaultUsed { resource, .. } if *resource == Guid(id))
+            matches!(message, FromMonitor::FaultApplied(fault) if fault.resource == Guid(id))
                 .then_some(())
         });
     }

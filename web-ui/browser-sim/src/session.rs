@@ -323,7 +323,6 @@ impl Session {
 
         let step = self.script.steps[action_index].clone();
         self.command_wait = None;
-        self.runner.keep_every_wait();
         self.emit_action_notice(&step);
         let result = match &step.kind {
             StepKind::Action(Action::Operation(operation)) => {

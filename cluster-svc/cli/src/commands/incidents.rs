@@ -166,6 +166,16 @@ pub(super) fn format_headline(history: &History) -> String {
     format!("{}\n{missing}", sentences.trim_end())
 }
 
+/// How to undo the latest fault, as a line; empty if none is in force.
+pub(super) fn format_undo(history: &History) -> String {
+    history.faults_in_force().last().map(format_fault).unwrap_or_default()
+}
+
+/// A fault and its undo, as a line.
+pub(super) fn format_fault(fault: &wolfden_history::FaultInForce) -> String {
+    format!("{} To undo that, run: {}\n", fault.text, fault.undo_line())
+}
+
 /// An incident with its steps, without the reasons of its decisions.
 pub(super) fn format_incident(incident: &Incident) -> String {
     format_heading(incident)

@@ -4,12 +4,14 @@ use anyhow::Result;
 use wolfden_api::codes::win32::ERROR_IO_PENDING;
 use wolfden_client::rest::Call;
 use wolfden_config::ClientCommand;
+use wolfden_history::{Cuts, FaultInForce, NodeStatus};
 use wolfden_lab::faults;
 use wolfden_sim::fault::{Fault, ServiceFault};
 use wolfden_view::Accepted;
 use wolfden_view::admin_command::AdminCommand;
 use wolfden_view::lab::{LabNodeView, LabView, NewNode, ResetRequest, SiteAction, StartSwitches};
 use wolfden_view::lab_client::{ClientKind, ClientOutage, ClientView};
+use wolfden_view::states::ProcessState;
 
 use crate::args::{Lab, LabChange};
 use crate::error::{invalid_usage, state_not_reached};
@@ -306,7 +308,27 @@ pub(super) fn started_text(lab: &LabView, name: &str, text: String) -> String {
     }
 }
 
-/// Formats the lab's processes, cut links, cut storage paths and start errors.
+/// Formats the faults that the lab has injected, each with its undo.
+fn format_faults(lab: &LabView) -> String {
+    let has_power = |node: &&LabNodeView| {
+        !lab.sites.iter().any(|site| site.down && site.nodes.contains(&node.name))
+    };
+    // A node with a problem gets advice of its own.
+    let nodes = lab.nodes.iter().filter(has_power).filter(|node| node.trouble.is_none());
+    let mut faults = Vec::from_iter(nodes.filter_map(|node| match node.process {
+        ProcessState::Stopped => FaultInForce::of_node(&node.name, NodeStatus::Down),
+        ProcessState::Frozen => FaultInForce::of_node(&node.name, NodeStatus::Frozen),
+        ProcessState::Running => None,
+    }));
+    faults.extend(Cuts::from(lab).faults_in_force(None));
+
+    if faults.is_empty() {
+        return "No links are cut.\n".to_owned();
+    }
+    faults.iter().map(super::incidents::format_fault).collect()
+}
+
+/// Formats the lab's processes, faults and start errors.
 fn format_lab(lab: &LabView) -> String {
     let row = |node: &LabNodeView| {
         let process_id = node.process_id.map(|id| id.to_string()).unwrap_or_default();
@@ -322,32 +344,6 @@ fn format_lab(lab: &LabView) -> String {
     let nodes = output::table(
         &["Name", "Process", "ProcessId", "ApiAddress", "Restarts"],
         lab.nodes.iter().map(row),
-    );
-
-    let faults = &lab.faults;
-    let mut cut = Vec::from_iter(faults.links.iter().map(|(from, to)| format!("{from} -> {to}")));
-    for (from, to, network) in &faults.network_links {
-        if !faults.links.contains(&(from.clone(), to.clone())) {
-            cut.push(format!("{from} -> {to} on {network}"));
-        }
-    }
-    cut.extend(
-        faults.cables.iter().map(|(node, network)| format!("the cable of {node} to {network}")),
-    );
-    let links = if cut.is_empty() {
-        "No links are cut.".to_owned()
-    } else {
-        format!("Cut: {}.", cut.join(", "))
-    };
-
-    let storage_cut: Vec<&str> = faults.storage.iter().map(String::as_str).collect();
-    let mut storage = if storage_cut.is_empty() {
-        String::new()
-    } else {
-        format!("Cut off from the storage: {}.\n", storage_cut.join(", "))
-    };
-    storage.extend(
-        faults.devices.iter().map(|device| format!("{device} is cut off from all nodes.\n")),
     );
 
     let mut errors = String::new();
@@ -381,8 +377,9 @@ fn format_lab(lab: &LabView) -> String {
     }
 
     format!(
-        "{nodes}\n{machines}{}{links}\n{storage}{errors}The lab's files are in {}\n",
+        "{nodes}\n{machines}{}{}{errors}The lab's files are in {}\n",
         format_sites(lab),
+        format_faults(lab),
         lab.directory
     )
 }

@@ -8,6 +8,7 @@ use wolfden_history::{HeadlineSeverity, History};
 use wolfden_view::states::{GroupState, NodeState, NodeStatusInformation, ResourceState};
 use wolfden_view::{ClusterView, GroupView, NodeView, ResourceView};
 
+use super::incidents::{format_headline, format_undo};
 use crate::output;
 use crate::session::Session;
 
@@ -30,8 +31,8 @@ pub(crate) async fn show(session: &Session) -> Result<()> {
         history.headlines.last().is_some_and(|last| last.severity == HeadlineSeverity::Healthy)
     };
     let history = history.filter(|history| !is_current(&cluster) || !is_healthy(history));
-    let headline =
-        history.as_ref().map(super::incidents::format_headline).filter(|text| !text.is_empty());
+    let describe = |history| format_headline(history) + &format_undo(history);
+    let headline = history.as_ref().map(describe).filter(|text| !text.is_empty());
     let headline = headline.map(|text| text + "\n").unwrap_or_default();
     session.print(&status, || {
         format!("{headline}{}", format_screen(&cluster, &nodes, &groups, &resources))

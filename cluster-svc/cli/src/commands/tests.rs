@@ -387,6 +387,7 @@ fn quorum_is_shown_explained_and_set() {
             If n3 fails next, the cluster keeps running. After that, 1 vote is counted and 1 needed.
             If n1 or n2 fails next, the cluster stops.
             The cluster cannot currently tolerate the loss of any vote.
+            The cluster is about to give node 'n3' a vote.
             [1] the request was accepted, but has not finished after 0 seconds: the votes are still changing (code 997 ERROR_IO_PENDING)
             $ cluster quorum set -NodeMajority
             Cluster QuorumResource QuorumType
@@ -406,6 +407,7 @@ fn quorum_is_shown_explained_and_set() {
             If n3 fails next, the cluster keeps running. After that, 1 vote is counted and 1 needed.
             If n1 or n2 fails next, the cluster stops.
             The cluster cannot currently tolerate the loss of any vote.
+            The cluster is about to give node 'n3' a vote.
             The votes are still changing. Run `cluster quorum show` to check them.
             $ cluster node properties n1 NodeWeight=0
             Name       Value Type

@@ -548,10 +548,10 @@ impl Runner for RealRunner {
     fn inject_fault(&mut self, fault: &Fault, text: &str) -> Result<()> {
         self.cluster.record_action(text);
         self.run_step(async |cluster| {
-            let baseline = cluster.running_lab()?.baseline().await;
+            let before = cluster.running_lab()?.version().await;
             cluster.inject_fault(fault).await?;
             let members = cluster.running_lab()?.node_names();
-            cluster.fault_wait = Some(fault.wait(members, cluster.lab_now()).after(baseline));
+            cluster.fault_wait = Some(fault.wait(members, cluster.lab_now()).after(before));
             Ok(())
         })
     }

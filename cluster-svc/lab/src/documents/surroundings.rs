@@ -244,12 +244,14 @@ async fn change_sites(lab: &LabState, stated: &StatedSites) -> Result<(), Refusa
     {
         let mut state = lab.state();
         let before = state.sites.clone();
-        for (a, b, _) in before.links() {
-            state.sites.set_quality(a, b, LinkQuality::default());
-        }
-        for link in stated.links.iter().chain(&stated.changed_links) {
+        state.sites.clear_qualities();
+        for link in &stated.links {
             let [a, b] = &link.sites;
             state.sites.set_quality(a, b, link.quality().unwrap_or_default());
+        }
+        for link in &stated.changed_links {
+            let [a, b] = &link.sites;
+            state.sites.change_quality(a, b, link.quality().unwrap_or_default());
         }
         match &stated.witness_site {
             Some(site) => state.sites.place_device(site, ()),

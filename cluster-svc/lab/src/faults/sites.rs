@@ -51,7 +51,7 @@ pub(crate) async fn change_site(
                 stated.changed_links.push(link);
             };
             StatedSites::edit(&lab.directory, save).map_err(LabError::into_refusal)?;
-            lab.state().sites.set_quality(&site, &to, quality);
+            lab.state().sites.change_quality(&site, &to, quality);
             lab.history.record(Fact::Command(Command::link(&site, &to, quality)));
             announce_sites(lab, format!("the link between sites {site} and {to} has {quality}"))
                 .await

@@ -187,10 +187,16 @@ pub(crate) fn set_storage(lab: &LabState, name: &str, cut: bool) -> Result<(), R
     lab.state().faults.set_storage(name.to_owned(), storage.is_cut());
     // Record the cut before the disks are unmounted, which takes time and makes resources fail.
     lab.record_cuts();
-    marked.and_then(|()| lab.mounts_of(name).set_cut(cut)).map_err(|error| {
+    let cut_at = lab.history.now();
+    let resources = marked.and_then(|()| lab.mounts_of(name).set_cut(cut)).map_err(|error| {
         let text = format!("{}: {error}; the storage path of {name} is unchanged", path.display());
         Refusal::new(win32::ERROR_ACCESS_DENIED, text).with_fact("Node", name)
     })?;
+    if !resources.is_empty() {
+        // Their failures may have been recorded already.
+        let fact = wolfden_history::Fact::KilledWithStorage { node: name.to_owned(), resources };
+        lab.history.record_at(cut_at, fact);
+    }
     write_storage_links(lab)?;
 
     let outcome =

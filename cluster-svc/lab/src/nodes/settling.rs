@@ -10,12 +10,11 @@ use futures_util::future::join_all;
 use tokio::time::Instant;
 use wolfden_api::Time;
 use wolfden_config::ClientCommand;
+use wolfden_engine::StateVersion;
 use wolfden_node::lab_endpoints::{STATUS_PATH, SURVEY_PATH, SurveyRequest, SurveyResponse};
 use wolfden_sim::fault::Fault;
 use wolfden_view::states::ResourceState;
-use wolfden_view::wait::{
-    Baseline, Goal, Machine, NodeStatus, Progress, QuietPeriod, Service, Wait,
-};
+use wolfden_view::wait::{Goal, Machine, NodeStatus, Progress, QuietPeriod, Service, Wait};
 
 use super::{paths, separation};
 use crate::state::LabState;
@@ -25,9 +24,11 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// How long a node may take to answer. It answers from its own state, without asking the others.
 const QUERY_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// What is pending before a change. Pass it to [`Wait::after`].
-pub(crate) async fn baseline(lab: &LabState) -> Baseline {
-    survey(lab, &Wait::default()).await.map(|response| response.baseline).unwrap_or_default()
+/// Where the log stands before a change. Pass it to [`Wait::after`].
+pub(crate) async fn version(lab: &LabState) -> Option<StateVersion> {
+    let machines = describe_machines(lab).await;
+    let statuses = machines.iter().filter_map(Machine::status);
+    statuses.filter(|status| status.is_quorate).map(|status| status.version).max()
 }
 
 /// The lab's machines, and whether nothing is about to change by itself.
@@ -115,8 +116,9 @@ async fn ask_newest_node(
     now: Time,
     machines: Vec<Machine>,
 ) -> Option<SurveyResponse> {
-    let rank =
-        |machine: &&Machine| machine.status().map(|status| (status.is_quorate, status.version));
+    let rank = |machine: &&Machine| {
+        machine.status().map(|status| (status.is_quorate, status.version, status.is_leader))
+    };
     let newest = machines.iter().filter(|machine| machine.status().is_some()).max_by_key(rank);
     let newest = newest.map(|machine| machine.name.clone());
     let request = SurveyRequest { wait: wait.clone(), now, machines, faults: lab.view().faults };

@@ -94,6 +94,12 @@ pub(crate) async fn start_node_with(
     }
     kill_processes(lab, name).await;
 
+    let has_regained_power = lab.state().sites.power_site_of(&name.to_owned());
+    if has_regained_power {
+        lab.emit_info(format!("power was restored to the site of {name}"), None);
+        crate::nodes::paths::write_storage_links(lab)?;
+    }
+
     if let Some(member) = lab.state().members.get_mut(name) {
         member.restarts += 1;
         member.switches = switches;

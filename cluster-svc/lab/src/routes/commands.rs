@@ -60,8 +60,8 @@ pub(crate) async fn run(
         command @ (AdminCommand::StartCluster
         | AdminCommand::Node(NodeChange::Start(_))
         | AdminCommand::Lab(_)) => {
-            let baseline = settling::baseline(&lab).await;
-            let wait = change_machines(&lab, command, WaitLimit(line.wait)).await?.after(baseline);
+            let before = settling::version(&lab).await;
+            let wait = change_machines(&lab, command, WaitLimit(line.wait)).await?.after(before);
             // The index is 0, because the change has no log entry.
             Ok(WaitLimit(Some(seconds)).finish(&lab, &wait, Accepted::done_at(0)).await)
         }

@@ -252,7 +252,7 @@ pub(crate) async fn stop(
 ) -> Response {
     // Afterwards, there may be no node left to ask.
     configuration::refresh_sites(&lab).await;
-    let baseline = limit.baseline(&lab).await;
+    let before = limit.version(&lab).await;
 
     request.headers_mut().remove(header::ACCEPT_ENCODING);
     if let Ok(without_query) = request.uri().path().parse() {
@@ -277,7 +277,7 @@ pub(crate) async fn stop(
     }
 
     if limit.0.is_some() {
-        let wait = settling::wait_for_nodes(&lab, names, Goal::Stopped).after(baseline);
+        let wait = settling::wait_for_nodes(&lab, names, Goal::Stopped).after(before);
         accepted = limit.finish(&lab, &wait, accepted).await;
         // The response describes the node before it stopped, which would be misleading.
         if !accepted.pending {

@@ -10,13 +10,14 @@ use axum::http::StatusCode;
 use axum::http::request::Parts;
 use axum::response::{IntoResponse, Response};
 use wolfden_api::Refusal;
+use wolfden_engine::StateVersion;
 use wolfden_server::http::error::ApiError;
 use wolfden_server::rest::{QueryParams, SettledQuery, WaitQuery, parse_json_body};
 use wolfden_sim::fault::Fault;
 use wolfden_view::Accepted;
 use wolfden_view::lab::LabView;
 use wolfden_view::request::ContinueWait;
-use wolfden_view::wait::{Baseline, Goal, Scope, Wait, timeout_error};
+use wolfden_view::wait::{Goal, Scope, Wait, timeout_error};
 
 use crate::faults;
 use crate::nodes::settling;
@@ -37,11 +38,11 @@ impl<S: Send + Sync> FromRequestParts<S> for WaitLimit {
 }
 
 impl WaitLimit {
-    /// What is pending before the change; nothing if the client does not wait.
-    pub(crate) async fn baseline(self, lab: &LabState) -> Baseline {
+    /// Where the log stands before the change; `None` if the client does not wait.
+    pub(crate) async fn version(self, lab: &LabState) -> Option<StateVersion> {
         match self.0 {
-            Some(_) => settling::baseline(lab).await,
-            None => Baseline::default(),
+            Some(_) => settling::version(lab).await,
+            None => None,
         }
     }
 
@@ -59,9 +60,9 @@ impl WaitLimit {
         lab: &LabState,
         change: impl Future<Output = Result<Wait, Refusal>>,
     ) -> Response {
-        let baseline = self.baseline(lab).await;
+        let before = self.version(lab).await;
         let (wait, seconds) = match (change.await, self.0) {
-            (Ok(wait), Some(seconds)) => (wait.after(baseline), seconds),
+            (Ok(wait), Some(seconds)) => (wait.after(before), seconds),
             (result, _) => return to_response(lab, result.map(drop)),
         };
 

@@ -257,12 +257,16 @@ impl Node {
             FromMonitor::Registry { request, call } => {
                 self.on_registry_call(monitor, incarnation, request, call)
             }
-            FromMonitor::FaultUsed { resource, entry_point } => {
-                // Only a new fault can be refused.
-                let _ = self
-                    .parts
-                    .monitors
-                    .change_faults(Some(FaultChange::Used { resource, entry_point }));
+            FromMonitor::FaultApplied(InjectedFault { resource, entry_point, fault, is_once }) => {
+                if is_once {
+                    // Only a new fault can be refused.
+                    let used = FaultChange::Used { resource, entry_point };
+                    let _ = self.parts.monitors.change_faults(Some(used));
+                }
+                let applied =
+                    wolfden_history::AppliedFault { resource, entry_point, fault, is_once };
+                let fact = applied.to_fact(&self.parts.identity.name, self.parts.engine.state());
+                fact.into_iter().for_each(|fact| self.parts.records.record(fact));
             }
             // The task that reads the monitor's connection has already stored the trace.
             FromMonitor::Trace(_) => {}

@@ -37,7 +37,12 @@ impl HistoryRecords {
 
     /// Records a command that only this node has received.
     pub(crate) fn record_command(&self, command: Command) {
-        self.recorder().record_command(self.clock.record_time(), command);
+        self.record(wolfden_history::Fact::Command(command));
+    }
+
+    /// Records something that only this node knows.
+    pub(crate) fn record(&self, fact: wolfden_history::Fact) {
+        self.recorder().record(self.clock.record_time(), fact);
     }
 
     pub(crate) fn compact(&self) {

@@ -6,6 +6,7 @@ use wolfden_api::codes::win32;
 use wolfden_api::object::Object;
 use wolfden_api::rpc::Response;
 use wolfden_api::{Guid, NodeId, Operation, Refusal, RequestError, ResourceRef};
+use wolfden_engine::VoteDecision;
 use wolfden_engine::state::{Command, CommandOutput};
 use wolfden_engine_bridge::cluster_api::objects;
 use wolfden_view::wait::{Survey, VOTES_TIMEOUT, Wait, can_move_votes};
@@ -29,7 +30,7 @@ pub(crate) async fn execute(
         }
     }
 
-    let must_wait_for_votes = can_move_votes(&operations) && !are_votes_pending(backend).await;
+    let must_wait_for_votes = can_move_votes(&operations) && !are_votes_changing(backend).await;
 
     let command = match <[Operation; 1]>::try_from(operations) {
         Ok([operation]) => Command::Client(operation),
@@ -41,6 +42,12 @@ pub(crate) async fn execute(
         wait_for_votes(backend, Duration::from_millis(VOTES_TIMEOUT.0)).await;
     }
     Ok(output)
+}
+
+/// Whether the leader has said that it is still changing the votes.
+async fn are_votes_changing(backend: &dyn Backend) -> bool {
+    let snapshot = backend.snapshot().await;
+    snapshot.is_ok_and(|now| now.status.votes.decision.is_some_and(VoteDecision::is_pending))
 }
 
 async fn are_votes_pending(backend: &dyn Backend) -> bool {

@@ -194,7 +194,7 @@ impl Api {
         Ok(waiter)
     }
 
-    /// Notes what is already pending. Call this before the change, and [`Api::finish`] after it.
+    /// Notes where the log stands. Call this before the change, and [`Api::finish`] after it.
     pub(super) async fn begin_wait(
         &self,
         seconds: Option<u32>,
@@ -203,7 +203,7 @@ impl Api {
         self.read_state(|context| {
             let wait = describe(context.state);
             let wait = match seconds {
-                Some(_) => wait.after(Survey::from(context).baseline()),
+                Some(_) => wait.after(Survey::from(context).version()),
                 None => Wait { scope: Scope::Target, ..wait },
             };
             Waiter { wait, seconds }
@@ -211,11 +211,18 @@ impl Api {
         .await
     }
 
+    /// The wait for a change whose requests have all been committed.
+    pub(super) async fn committed_wait(&self, waiter: &Waiter) -> Wait {
+        let wait = self.read_state(|context| waiter.wait.clone().committed(context.state)).await;
+        wait.unwrap_or_else(|_| waiter.wait.clone())
+    }
+
     /// Waits for a change as long as its client does, and returns the response.
     ///
     /// Infallible: the change is already committed, whatever happens to this node.
     pub(super) async fn finish(&self, waiter: &Waiter) -> Accepted {
-        let Waiter { wait, seconds } = waiter;
+        let seconds = &waiter.seconds;
+        let wait = &self.committed_wait(waiter).await;
         let response = match seconds {
             Some(seconds) => {
                 self.wait_while(wait, *seconds, |survey| wait.is_pending(survey)).await
@@ -293,9 +300,5 @@ impl Waiter {
     /// The same wait, for a change after which this node cannot wait, because it stops.
     pub(super) fn without_waiting(self) -> Waiter {
         Waiter { seconds: self.seconds.map(|_| 0), ..self }
-    }
-
-    pub(super) fn to_token(&self) -> String {
-        self.wait.to_token()
     }
 }

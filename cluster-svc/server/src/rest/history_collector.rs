@@ -121,6 +121,11 @@ impl HistoryCollector {
         pending.records.push(Record { at: self.clock.record_time().0, fact });
     }
 
+    /// Records something that has happened at an earlier time of the history's clock.
+    pub fn record_at(&self, at: u64, fact: Fact) {
+        self.pending().records.push(Record { at, fact });
+    }
+
     /// The time by the history's clock, in ms since 1970.
     #[must_use]
     pub fn now(&self) -> u64 {

@@ -99,17 +99,14 @@ impl StoragePath {
         if self.is_device_cut() {
             return Err(Error::new(
                 win32::ERROR_NOT_READY,
-                "the lab has disconnected the device from this node; to undo that, run `cluster \
-                 lab heal`",
+                "the lab has disconnected the device from this node",
             ));
         }
         if !self.is_cut() {
             return Ok(());
         }
 
-        let text = "the storage path of this node is cut; to restore it, run `cluster lab restore \
-                    storage of NODE`";
-        Err(Error::new(win32::ERROR_NOT_READY, text))
+        Err(Error::new(win32::ERROR_NOT_READY, "the storage path of this node is cut"))
     }
 
     /// Cuts or restores the path. Idempotent.
@@ -256,7 +253,7 @@ mod tests {
             storage_path.set_cut(true).expect("cut");
             let failure = storage_path.check().expect_err("cut");
             assert_eq!(failure.code, win32::ERROR_NOT_READY);
-            assert!(failure.message.contains("cluster lab restore storage"), "{}", failure.message);
+            assert!(failure.message.contains("path of this node is cut"), "{}", failure.message);
         }
         storage_path.set_cut(false).expect("restored");
         assert!(!storage_path.is_cut());

@@ -152,17 +152,19 @@ impl NodeMounts {
     }
 
     /// Removes all mount points and kills the programs that use them, or restores the mount points.
-    /// The disks stay online until their reservations are lost.
+    /// The disks stay online until their reservations are lost. Returns the resources whose programs
+    /// were killed.
     ///
     /// # Errors
     /// File system errors.
-    pub fn set_cut(&self, cut: bool) -> io::Result<()> {
+    pub fn set_cut(&self, cut: bool) -> io::Result<std::collections::BTreeSet<wolfden_api::Guid>> {
         let (from, to) = if cut {
             (self.folder(), self.cut_folder())
         } else {
             (self.cut_folder(), self.folder())
         };
 
+        let mut harmed = std::collections::BTreeSet::new();
         for link in links_in(&from) {
             let Some(name) = link.file_name() else { continue };
             let device = link.canonicalize();
@@ -172,10 +174,12 @@ impl NodeMounts {
                 Ok(()) | Err(_) => {}
             }
             if cut && let Ok(device) = device {
-                open_files::kill_users(&device, &self.folder(), Scope::Guarded);
+                let programs = open_files::guarded_programs(&self.folder());
+                let killed = open_files::kill_users(&device, &self.folder(), Scope::Guarded);
+                harmed.extend(killed.iter().filter_map(|pid| programs.get(pid)));
             }
         }
-        Ok(())
+        Ok(harmed)
     }
 
     /// Records, for all nodes, that a folder is the device of a resource.

@@ -4,11 +4,12 @@
 //! Only processes that the cluster started are considered, never a user's shell. They are found on
 //! Linux, and on this computer only. On another computer, the lease stops them.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
+use wolfden_api::Guid;
 use wolfden_os::process_info;
 use wolfden_os::process_set::ProcessSet;
 
@@ -60,6 +61,22 @@ pub(super) fn kill_users(device: &Path, mount_dir: &Path, scope: Scope) -> Vec<i
         killed.extend(users);
         std::thread::sleep(KILL_INTERVAL);
     }
+}
+
+/// The programs that run under a node's guards, each with the resource that has started it.
+pub(super) fn guarded_programs(mount_dir: &Path) -> BTreeMap<i32, Guid> {
+    let mut programs = BTreeMap::new();
+    for guard in guards(mount_dir) {
+        // A pid file is named after the id of its resource.
+        let arguments = process_info::arguments(guard);
+        let pid_file = arguments.iter().skip_while(|word| *word != "--pid-file").nth(1);
+        let key = pid_file.and_then(|file| Path::new(file).file_prefix()?.to_str());
+        if let Some(resource) = key.and_then(|key| key.parse::<Guid>().ok()) {
+            let descendants = process_info::with_descendants([guard].into());
+            programs.extend(descendants.into_iter().map(|pid| (pid, resource)));
+        }
+    }
+    programs
 }
 
 /// The node's [guard processes](crate::process::process_guard).

@@ -21,6 +21,7 @@ pub(super) enum Cut {
     Cable { node: String, network: Guid },
     Storage { node: String },
     Power { site: String },
+    Sites([String; 2]),
 }
 
 impl CutSet {
@@ -32,16 +33,25 @@ impl CutSet {
             |network| Some(*network),
             |device| Some(device.to_string()),
         );
-        CutSet::new(faults, without_power.cloned().collect())
+        let site_links = sites.sites().iter().flat_map(|site| {
+            let others = sites.cut_from(site).into_iter().filter(move |other| other > site);
+            others.map(move |other| [site.clone(), other])
+        });
+        CutSet::new(faults, without_power.cloned().collect(), site_links.collect())
     }
 
     pub(super) fn of_history(cuts: &Cuts) -> CutSet {
         let same = |name: &String| Some(name.clone());
         let network_id = |name: &String| cuts.network_ids.get(name).copied();
-        CutSet::new(cuts.faults.translate(same, network_id, same), cuts.sites.clone())
+        let faults = cuts.faults.translate(same, network_id, same);
+        CutSet::new(faults, cuts.sites.clone(), cuts.site_links.clone())
     }
 
-    fn new(faults: ActiveFaults<String, Guid>, sites: BTreeSet<String>) -> CutSet {
+    fn new(
+        faults: ActiveFaults<String, Guid>,
+        sites: BTreeSet<String>,
+        site_links: BTreeSet<[String; 2]>,
+    ) -> CutSet {
         let mut parts = BTreeSet::new();
         for (from, to) in faults.links {
             if from != to {
@@ -56,6 +66,7 @@ impl CutSet {
         parts.extend(faults.cables.into_iter().map(|(node, network)| Cut::Cable { node, network }));
         parts.extend(faults.storage.into_iter().map(|node| Cut::Storage { node }));
         parts.extend(sites.into_iter().map(|site| Cut::Power { site }));
+        parts.extend(site_links.into_iter().map(Cut::Sites));
         CutSet { parts, device_count: faults.devices.len() }
     }
 

@@ -116,6 +116,9 @@ fn is_true(claim: &Claim, moment: &Moment, history: &History, at: u64) -> bool {
         Claim::KeepRolesRunning { nodes } => {
             are_nodes(nodes, moment, |node| node.has_lease_or_grace)
         }
+        Claim::Injected { resources } => {
+            resources.iter().all(|resource| moment.faulty_resources.contains(resource))
+        }
         Claim::Cut(cuts) => CutSet::of_history(cuts) == moment.cuts,
         // This claim reports what the nodes have agreed on. It can appear without any cut, after
         // messages were lost or a link was restored, so it is always accepted.

@@ -42,6 +42,8 @@ pub(super) struct Moment {
     pub(super) nodes: Vec<Node>,
     pub(super) roles: Vec<Role>,
     pub(super) cuts: CutSet,
+    /// The resources into whose entry points faults are injected.
+    pub(super) faulty_resources: Vec<String>,
     pub(super) vote_count: usize,
     pub(super) force_count: u64,
 }
@@ -154,6 +156,7 @@ impl GroundTruth {
                 .map(|group| role(world, &state, &self.exposed, group, before(group)))
                 .collect(),
             cuts: CutSet::of_world(world),
+            faulty_resources: world.faulty_resources().collect(),
             vote_count: state.quorum.voters.voters.len(),
             force_count: world.output().force_count,
         };
@@ -316,8 +319,9 @@ fn fingerprint(world: &World) -> Vec<u64> {
     let mut cuts = DefaultHasher::new();
     world.faults().hash(&mut cuts);
     for site in world.sites().sites() {
-        world.sites().is_down(site).hash(&mut cuts);
+        (world.sites().is_down(site), world.sites().cut_from(site)).hash(&mut cuts);
     }
+    world.faulty_resources().for_each(|name| name.hash(&mut cuts));
     let world_fingerprint = [cuts.finish(), world.output().running_version].into_iter();
     world_fingerprint.chain(world.machines().values().flat_map(machine_fingerprint)).collect()
 }

@@ -694,8 +694,11 @@ fn without_lab(run: &Run, lost: &str, at: u64) -> History {
         | Fact::Cuts(_)
         | Fact::Command(_)
         | Fact::SettingUp(_)
+        | Fact::KilledWithStorage { .. }
         | Fact::Stalled { .. } => false,
-        Fact::Node { node, .. } | Fact::Resource { node, .. } => node != lost || record.at < at,
+        Fact::Node { node, .. } | Fact::Resource { node, .. } | Fact::FaultApplied { node, .. } => {
+            node != lost || record.at < at
+        }
         Fact::LastHeard { node } | Fact::Delayed { node, .. } => node == lost,
         Fact::RecordsBegin { .. } | Fact::RecordsEnd { .. } | Fact::Replicated { .. } => true,
     };

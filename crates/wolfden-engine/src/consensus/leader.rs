@@ -10,15 +10,16 @@ use crate::RequestId;
 use crate::consensus::clock::LeaderClock;
 use crate::consensus::proposals::{PendingRequests, ProposalQueue};
 use crate::consensus::replicas::Replicas;
-use crate::consensus::voters::VoterChanges;
+use crate::consensus::vote_decision::VoteDecision;
+use crate::consensus::voters::{VoterChanges, WitnessKnowledge};
 use crate::context::Context;
 use crate::membership::lease::Contact;
 use crate::membership::peers::Peers;
 use crate::membership::{Membership, fence_length};
-use crate::replica::{MAX_PROPOSAL_BYTES, Replica, VoterChange, VoterId};
+use crate::replica::{MAX_PROPOSAL_BYTES, Replica, VoterId};
 use crate::state::limits::MAX_CLOCK_SKEW;
 use crate::state::{Command, LogBatch, NodeCommand, NodeState, Proposal, Removal, Timers};
-use crate::witness::reach::limit_health;
+use crate::witness::arbiter::Arbiter;
 
 /// The state of a leader. It exists only while one voter on this node leads in one term.
 #[derive(Debug)]
@@ -275,13 +276,14 @@ impl Leadership {
         }
     }
 
-    pub(super) fn due_voter_change(
+    /// `None` if the leader cannot decide about the votes yet.
+    pub(super) fn decide_votes(
         &mut self,
         cx: &Context,
         replicas: &Replicas,
         membership: &Membership,
-        witness_lost_at: Option<Time>,
-    ) -> Option<VoterChange> {
+        arbiter: &Arbiter,
+    ) -> Option<VoteDecision> {
         let contact = membership.leader_contact(cx, replicas, self.start_index);
         // A node that leads through the witness may still be catching up with the witness's log.
         // Until then, the stores of nodes that it has not heard of would look like orphans.
@@ -293,9 +295,12 @@ impl Leadership {
             return None;
         }
 
-        let health = contact.witness_health(self.clock.set_at(), witness_lost_at);
-        let health = limit_health(health, cx.state(), &cx.reach_reports);
-        self.voter_changes.due_change(contact, membership, health)
+        let health = contact.witness_health(self.clock.set_at(), arbiter.lost_at());
+        let is_given_up = match cx.state().quorum_owner() {
+            Some(owner) if owner != cx.node() => membership.peers().has_given_up_witness(owner),
+            _ => arbiter.has_given_up(cx, membership),
+        };
+        self.voter_changes.decide(contact, membership, WitnessKnowledge { health, is_given_up })
     }
 
     pub(super) fn propose(

@@ -11,15 +11,14 @@
 use clusreg::VecSet;
 use wolfden_api::NodeId;
 
+use crate::consensus::vote_decision::{VoteDecision, VoteObstacle};
+use crate::context::Context;
 use crate::membership::Membership;
 use crate::membership::lease::{Contact, WitnessHealth};
-use crate::quorum::{
-    Change, Model, NodeVote, QuorumStatus, Voter, Votes, WitnessAccess, WitnessVote, next_change,
-    quorum_status, rebalance,
-};
+use crate::quorum::{Change, Model, NodeVote, Voter, Votes, WitnessVote, next_change, rebalance};
 use crate::replica::{VoterChange, VoterId, Voters};
 use crate::state::{ClusterState, Node, NodeState, ResourceState};
-use crate::witness::reach::{ReachReports, limit_health};
+use crate::witness::reach::limit_health;
 
 /// Everything that the desired voter set depends on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -29,6 +28,15 @@ struct VoterInputs {
     leader: VoterId,
     is_witness_hosted: bool,
     health: WitnessHealth,
+}
+
+/// What the leader knows about the witness.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct WitnessKnowledge {
+    /// By its acknowledgements alone.
+    pub(super) health: WitnessHealth,
+    /// The owner of the quorum resource does not try to host it for now.
+    pub(super) is_given_up: bool,
 }
 
 /// The leader's progress towards the desired voter set.
@@ -41,31 +49,31 @@ pub(super) struct VoterChanges {
 }
 
 impl VoterChanges {
-    /// The next voter change, if one is needed and may be proposed now.
-    pub(super) fn due_change(
+    /// Whether a voter change is needed, and may be proposed now. `None` unless this node leads.
+    pub(super) fn decide(
         &mut self,
         contact: Contact<'_>,
         membership: &Membership,
-        health: WitnessHealth,
-    ) -> Option<VoterChange> {
+        witness: WitnessKnowledge,
+    ) -> Option<VoteDecision> {
         let Contact { cx, replicas, .. } = contact;
         let leading = replicas.leading()?;
         let current = leading.voters();
+        let state = cx.state();
 
         // This runs at every step and nearly always finds nothing to change, so that result is
         // cached.
         let inputs = VoterInputs {
             replica_applied: leading.applied(),
-            state_applied: cx.state().applied,
+            state_applied: state.applied,
             leader: leading.id(),
             is_witness_hosted: contact.witness_host().is_some(),
-            health,
+            health: limit_health(witness.health, state, &cx.reach_reports),
         };
-        if self.settled_inputs == Some(inputs) {
-            return None;
-        }
+        let is_settled = self.settled_inputs == Some(inputs);
+        let change = if is_settled { None } else { next_voter_change(state, current, inputs) };
+        self.settled_inputs = change.is_none().then_some(inputs);
 
-        let change = next_voter_change(cx.state(), current, inputs);
         let moves_a_vote = |change: VoterChange| {
             matches!(change, VoterChange::Promote(_)) || current.voters.contains(&change.subject())
         };
@@ -74,14 +82,51 @@ impl VoterChanges {
             self.vote_change = vote_change.map(|change| (change, leading.applied()));
         }
 
-        let must_wait = vote_change.is_some()
-            && (is_cluster_stopping(cx.state())
-                || !self.has_majority_after_vote_change(contact)
-                || !membership.grace().is_vote_change_applied(contact, membership.positions())
-                || membership.connectivity().is_link_suspected(cx)
-                || membership.connectivity().is_pruned(cx.node()));
-        self.settled_inputs = change.is_none().then_some(inputs);
-        if must_wait { None } else { change }
+        let obstacle = match (change, vote_change) {
+            (_, Some(change)) => self.obstacle_to(change, contact, membership, inputs.health),
+            (Some(_), None) => None,
+            (None, None) => witness_obstacle(cx, current, inputs, witness),
+        };
+        Some(match (change, obstacle) {
+            (change, Some(by)) => VoteDecision::Blocked { change, by },
+            (Some(change), None) => VoteDecision::Due(change),
+            (None, None) => VoteDecision::Unnecessary,
+        })
+    }
+
+    /// What keeps the leader from giving or taking a vote now.
+    fn obstacle_to(
+        &self,
+        change: VoterChange,
+        contact: Contact<'_>,
+        membership: &Membership,
+        health: WitnessHealth,
+    ) -> Option<VoteObstacle> {
+        let Contact { cx, replicas, .. } = contact;
+        let state = cx.state();
+        let leading = replicas.leading()?;
+        let connectivity = membership.connectivity();
+        // Without dynamic quorum, an absent node is owed its vote, but must catch up to get it.
+        let is_absent = |node: &Node| {
+            change == VoterChange::Promote(node.voter)
+                && node.state != NodeState::Up
+                && !contact.is_reachable(node.id)
+        };
+
+        if is_cluster_stopping(state) {
+            Some(VoteObstacle::ClusterStopping)
+        } else if state.nodes.values().any(is_absent) {
+            Some(VoteObstacle::NodeAbsent)
+        } else if !self.has_majority_after_vote_change(contact) {
+            let is_possible = can_keep_majority(state, leading.voters(), change, health);
+            Some(if is_possible { VoteObstacle::Responses } else { VoteObstacle::NoMajority })
+        } else if !membership.grace().is_vote_change_applied(contact, membership.positions()) {
+            Some(VoteObstacle::PreviousChange)
+        } else if connectivity.is_link_suspected(cx) || connectivity.is_pruned(cx.node()) {
+            Some(VoteObstacle::LinkInDoubt)
+        } else {
+            None
+        }
     }
 
     /// Whether a majority of the new voter set has stored the log up to the point at which the
@@ -111,76 +156,51 @@ impl VoterChanges {
     }
 }
 
-impl ClusterState {
-    /// Whether the votes in force, or the witness's host, have yet to follow the settings and the
-    /// membership. A witness that is online is expected to work, unless `reports` say otherwise.
-    #[must_use]
-    pub fn is_vote_change_due(&self, reports: &ReachReports) -> bool {
-        if is_cluster_stopping(self) {
-            return false;
-        }
-
-        let current = votes_of(self, &self.quorum.voters);
-        let up = self.present_nodes();
-        let witness = self.quorum.witness.as_ref();
-        if witness.is_some_and(|witness| witness.is_leaving) {
-            return node_only_votes(self, &current, &up).is_some();
-        }
-
-        let resource = self.quorum_resource();
-        let is_online = resource.is_some_and(|resource| {
-            resource.state == ResourceState::Online
-                && self.groups.get(&resource.group).is_some_and(|g| !self.is_unplugged(g.owner))
-        });
-        if is_online && witness.is_some_and(|witness| witness.host.is_none()) {
-            return true;
-        }
-        if is_online && self.witness_reach(reports).iter().any(|(_, r)| r.is_confirming()) {
-            return true;
-        }
-
-        // A witness whose resource has failed is about to lose its vote, but it keeps voting on its
-        // host for as long as quorum depends on it.
-        let host = witness.and_then(|witness| witness.host);
-        let is_working = is_online || host.is_some_and(|host| up.contains(&host.node));
-        let health = limit_health(WitnessHealth::Healthy, self, reports);
-        (is_working && self.can_change_votes(&current, &up, health))
-            || (!is_online && self.can_change_votes(&current, &up, WitnessHealth::Lost))
+/// What the leader still expects of the witness, when the votes need no change as things stand.
+fn witness_obstacle(
+    cx: &Context,
+    current: &Voters,
+    inputs: VoterInputs,
+    knowledge: WitnessKnowledge,
+) -> Option<VoteObstacle> {
+    let state = cx.state();
+    let witness = state.quorum.witness.as_ref().filter(|witness| !witness.is_leaving)?;
+    if is_cluster_stopping(state) {
+        return None;
     }
 
-    /// Whether a leader that sees a witness of this health would move a vote.
-    fn can_change_votes(
-        &self,
-        current: &Votes,
-        up: &VecSet<NodeId>,
-        health: WitnessHealth,
-    ) -> bool {
-        let may_vote = match health {
-            WitnessHealth::Healthy => true,
-            WitnessHealth::Unknown => current.witness_has_vote(),
-            WitnessHealth::Lost => false,
-        };
-        let wanted = target_votes(self, current, up, may_vote);
-        let Some(change) = next_change(current, &wanted, up, may_vote) else { return false };
-
-        // Without dynamic quorum, an absent node is owed its vote, but must catch up to get it.
-        if matches!(change, Change::Give(Voter::Node(id)) if !up.contains(&id)) {
-            return false;
-        }
-
-        // The leader holds back a change that would cost the cluster its quorum.
-        let access = if may_vote { WitnessAccess::Owned } else { WitnessAccess::Unreachable };
-        quorum_status(&current.after(change), up, access) == QuorumStatus::Quorate
+    let is_online = state.quorum_resource().is_some_and(|r| r.state == ResourceState::Online);
+    let is_hosted = inputs.is_witness_hosted && witness.host.is_some();
+    if is_online && !is_hosted && !knowledge.is_given_up {
+        return Some(VoteObstacle::WitnessNotHosted);
+    }
+    let is_unheard = knowledge.health == WitnessHealth::Unknown;
+    if is_online && is_hosted && (is_unheard || state.is_witness_being_confirmed(&cx.reach_reports))
+    {
+        return Some(VoteObstacle::WitnessUnconfirmed);
     }
 
-    /// Whether a node has reported that all of its cables are disconnected. It then does not host
-    /// the witness, unless it is the only node.
-    fn is_unplugged(&self, node: NodeId) -> bool {
-        let mut networks = self.config.networks.iter().filter(|network| network.has_node(node));
-        self.nodes.len() > 1
-            && self.disconnected.iter().any(|(owner, _)| *owner == node)
-            && networks.all(|network| self.disconnected.contains(&(node, network.id)))
-    }
+    // A witness whose resource has failed keeps voting for as long as quorum depends on it.
+    let lost = VoterInputs { health: WitnessHealth::Lost, ..inputs };
+    let may_lose_vote = inputs.health != lost.health
+        && (is_unheard || !is_online)
+        && next_voter_change(state, current, lost)
+            .is_some_and(|change| can_keep_majority(state, current, change, lost.health));
+    may_lose_vote.then_some(VoteObstacle::WitnessInDoubt)
+}
+
+/// Whether the voters that are left after a change include a majority that can respond.
+fn can_keep_majority(
+    state: &ClusterState,
+    current: &Voters,
+    change: VoterChange,
+    health: WitnessHealth,
+) -> bool {
+    let Ok(Voters { voters, .. }) = change.apply_to(current) else { return false };
+    let witness = state.quorum.witness.as_ref().filter(|_| health != WitnessHealth::Lost);
+    let up = state.nodes.values().filter(|node| node.state == NodeState::Up);
+    let present = up.map(|node| node.voter).chain(witness.map(|witness| witness.voter));
+    present.filter(|voter| voters.contains(voter)).count() > voters.len() / 2
 }
 
 /// A cluster that stops keeps its votes: any majority of them can start it again. A node that joins

@@ -54,6 +54,8 @@ pub struct Heartbeat {
     pub log_end: (u64, u64),
     /// The witness, when the sender hosts it.
     pub witness: Option<WitnessHeartbeat>,
+    /// The sender does not try to host the witness for now.
+    pub has_given_up_witness: bool,
     /// In an acknowledgement: when the sender last granted grace to each node (rule G2).
     pub grants: GrantAges,
 }
@@ -95,6 +97,8 @@ struct Peer {
     clock: Time,
     /// The end of its log in that heartbeat.
     log_end: (u64, u64),
+    /// As in that heartbeat.
+    has_given_up_witness: bool,
     /// The latest local time that it acknowledged in the current term.
     acked: Option<Time>,
 }
@@ -133,6 +137,11 @@ impl Peers {
             granted_index: 0,
             witness: None,
         }
+    }
+
+    /// See [`Heartbeat::has_given_up_witness`].
+    pub(crate) fn has_given_up_witness(&self, node: NodeId) -> bool {
+        self.peers.get(&node).is_some_and(|peer| peer.has_given_up_witness)
     }
 
     /// Enters a term; acknowledgements from earlier terms no longer count.
@@ -177,6 +186,7 @@ impl Peers {
             committed,
             log_end: (0, 0),
             witness,
+            has_given_up_witness: false,
             grants: GrantAges::default(),
         }
     }
@@ -200,6 +210,7 @@ impl Peers {
         peer.stamp = peer.stamp.max(Some(heartbeat.sent));
         peer.clock = heartbeat.clock;
         peer.log_end = heartbeat.log_end;
+        peer.has_given_up_witness = heartbeat.has_given_up_witness;
 
         // An echo of a timestamp that this incarnation did not send proves nothing.
         let echo = heartbeat

@@ -10,6 +10,7 @@ use super::command::{Command, CommandOutput, LogBatch, NodeCommand, Proposal};
 use super::deltas::Update;
 use super::effects::Effects;
 use super::model::cluster_state::{ClusterState, Group, Resource, ResourceState};
+use super::origin::Origin;
 use super::panic_containment::{self, ApplyAttempt};
 use super::policy::required_library::is_library_error;
 use crate::replica::Payload;
@@ -28,6 +29,8 @@ pub struct Applied {
     pub touched: Option<VecSet<Guid>>,
     /// No group has moved and no resource was reconfigured, so only the owners have anything to do.
     pub(crate) affects_only_owners: bool,
+    /// Nothing on which the votes depend has changed.
+    pub(crate) leaves_votes_alone: bool,
     /// What each command changed, in order.
     pub updates: Vec<Arc<Update>>,
     /// The messages of panics: each is a bug, and its command was refused with
@@ -97,6 +100,7 @@ impl ClusterState {
                     notices,
                     touched,
                     affects_only_owners: false,
+                    leaves_votes_alone: false,
                     updates: update.into_iter().collect(),
                     panics,
                 }
@@ -177,6 +181,10 @@ impl ClusterState {
         }
 
         self.recent_notices.record(&effects.notices);
+        let witness_group = self.quorum_resource().map(|resource| resource.group);
+        let leaves_votes_alone = !is_upgraded
+            && witness_group.is_none_or(|group| !effects.settled.contains(&group))
+            && before.as_ref().is_none_or(|before| self.has_vote_inputs_of(before));
         let touched = match before {
             None => Some(effects.settled),
             Some(_) if is_upgraded => None,
@@ -188,9 +196,18 @@ impl ClusterState {
             notices: effects.notices.into_iter().map(Arc::new).collect(),
             touched,
             affects_only_owners: false,
+            leaves_votes_alone,
             updates,
             panics: Vec::new(),
         }
+    }
+
+    /// Whether the membership and the settings that decide the votes are as in `before`.
+    fn has_vote_inputs_of(&self, before: &ClusterState) -> bool {
+        self.nodes.diff(&before.nodes).iter().all(|(new, old)| new == old)
+            && self.quorum == before.quorum
+            && self.config == before.config
+            && self.shutdown.stopping == before.shutdown.stopping
     }
 
     /// A copy without the outcomes of requests, which are many and concern only their proposers.
@@ -254,6 +271,7 @@ impl ClusterState {
         } else {
             let volumes = self.volumes_before();
             let nodes = self.nodes.clone();
+            effects.origin = Origin::default();
             let outcome = self.execute(node, &proposal.command, effects);
             if outcome.is_ok() {
                 let operations = proposal.command.client_operations();
@@ -262,6 +280,7 @@ impl ClusterState {
                     self.touch_groups_awaiting_host(effects);
                 }
             }
+            self.attribute_nodes(&nodes, effects);
             self.end_forced_quorum(effects);
             self.finish_evictions(effects);
             self.reconcile_groups(effects);
@@ -322,6 +341,7 @@ impl ClusterState {
             Status::Failing(cause) if state.is_active() => {
                 resource.early_failure = Some(cause);
                 effects.touch(resource.group);
+                self.attribute_resource(id, effects);
             }
             Status::Offline if is_stopping => self.transition(id, ResourceState::Offline, effects),
             Status::OfflineDeclined { reason, message } if is_stopping => {

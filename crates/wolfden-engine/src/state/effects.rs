@@ -6,6 +6,7 @@ use std::sync::Arc;
 use clusreg::VecSet;
 use wolfden_api::{Guid, Level, Operation, Time};
 
+use super::origin::{Origin, Trigger};
 use crate::{Component, Notice, NoticePosition, Subject};
 
 /// The time and index of the entry being applied, and the notices and touched groups collected so
@@ -14,6 +15,8 @@ use crate::{Component, Notice, NoticePosition, Subject};
 pub(super) struct Effects {
     pub(super) at: Time,
     pub(super) index: u64,
+    /// What began the work that is being done.
+    pub(super) origin: Origin,
     pub(super) notices: Vec<Notice>,
     /// The operations of clients that have been carried out.
     pub(super) operations: Vec<Arc<Operation>>,
@@ -33,6 +36,7 @@ impl Effects {
         Effects {
             at,
             index,
+            origin: Origin::default(),
             notices: Vec::new(),
             operations: Vec::new(),
             touched: VecSet::new(),
@@ -40,6 +44,11 @@ impl Effects {
             freed_capacity: false,
             has_started_group: false,
         }
+    }
+
+    /// What is done from now on begins with this entry.
+    pub(super) fn begin(&mut self, trigger: Trigger) {
+        self.origin = Origin { index: self.index, trigger };
     }
 
     pub(super) fn touch(&mut self, group: Guid) {

@@ -10,6 +10,7 @@ use super::admin::groups::ORDINARY_GROUP;
 use super::command::{Command, CommandOutput, NodeCommand};
 use super::effects::Effects;
 use super::model::cluster_state::ClusterState;
+use super::origin::Trigger;
 use super::policy::call_arguments::Scope;
 
 impl ClusterState {
@@ -67,6 +68,7 @@ impl ClusterState {
         operation: &Operation,
         effects: &mut Effects,
     ) -> Result<CommandOutput, Refusal> {
+        effects.begin(Trigger::Request);
         self.check_volume_rules(operation)?;
         match operation {
             Operation::StopCluster => Ok(self.stop_cluster(effects)),
@@ -285,6 +287,7 @@ impl ClusterState {
         command: &NodeCommand,
         effects: &mut Effects,
     ) -> Result<CommandOutput, Refusal> {
+        effects.origin = self.origin_of(command, effects.index);
         match command {
             NodeCommand::AddNode { name, address } => self.add_node(name, address, effects),
             NodeCommand::JoinNode { name, address, claim } => {

@@ -213,11 +213,11 @@ impl ClusterState {
             self.reset_failures(resource, effects);
         }
 
-        let resources = &self.resources;
-        let is_stopped = |g: &super::Group| {
-            !g.resources.iter().any(|r| resources.get(r).is_some_and(|r| r.state.is_active()))
-        };
-        for group in self.groups.select_mut(|g| g.owner == id && is_stopped(g)) {
+        let owned = self.groups.values().filter(|group| group.owner == id).map(|group| group.id);
+        let stopped: Vec<Guid> = owned.filter(|group| !self.has_active_resource(*group)).collect();
+        for group in stopped {
+            self.attribute_group(group, effects);
+            let Some(group) = self.groups.get_mut(&group) else { continue };
             // No automatic start with Priority 0; GroupStartDelay counts from the start of the
             // node.
             group.held |= group.config.priority == 0;
@@ -566,6 +566,7 @@ impl Node {
             has_disk_connectivity: true,
             program_version: None,
             utc_offset_minutes: 0,
+            origin: super::Origin::default(),
         }
     }
 }

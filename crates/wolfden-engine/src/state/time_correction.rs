@@ -48,7 +48,7 @@ impl ClusterState {
         }
         let ColdStart { wait_until, last_start: _, kept_offline: _, waiting: _, started: _ } =
             &mut self.cold_start;
-        let Capacity { balance_at, preempted: _ } = &mut self.capacity;
+        let Capacity { balance_at, preempted: _, balances_since: _ } = &mut self.capacity;
         let times =
             [wait_until, balance_at, &mut self.shutdown.wait_until, &mut self.last_eviction_at];
         for at in times.into_iter().flatten() {
@@ -96,6 +96,7 @@ fn correct_node(node: &mut Node, ahead: Millis) {
         has_disk_connectivity: _,
         program_version: _,
         utc_offset_minutes: _,
+        origin: _,
     } = node;
 
     for at in departures.iter_mut().chain(leaving_until).chain(isolated_since) {
@@ -126,6 +127,8 @@ fn correct_group(group: &mut Group, ahead: Millis, now: Time) {
         source_node: _,
         state_sequence: _,
         counted_state: _,
+        origin: _,
+        requested_at: _,
     } = group;
 
     for at in failovers.iter_mut().chain(start_at).chain(starting_since) {
@@ -165,6 +168,7 @@ fn correct_resource(resource: &mut Resource, ahead: Millis) {
         state_sequence: _,
         counted_state: _,
         registered_name: _,
+        origin: _,
     } = resource;
 
     let times = failures

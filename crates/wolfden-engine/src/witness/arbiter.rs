@@ -83,6 +83,8 @@ pub(crate) struct Arbiter {
     backoff_until: Option<Time>,
     /// The backoff after the next consecutive failure.
     next_backoff: Option<Millis>,
+    /// The attempts to host the witness that have failed since one last succeeded.
+    failed_attempts: u32,
     /// This node has arbitrated for the missing vote, and there has been no quorum since.
     has_challenged: bool,
     /// The pending request that reports the witness's host: (epoch, request sequence number).
@@ -701,12 +703,21 @@ impl Arbiter {
         self.release(env);
     }
 
+    /// Whether this node would not host the witness soon, even as the owner of its resource: it has
+    /// no network, or it waits for a retry after several failures in a row.
+    pub(crate) fn has_given_up(&self, cx: &Context, membership: &Membership) -> bool {
+        let is_backing_off =
+            self.failed_attempts > 1 && self.backoff_until.is_some_and(|until| until > cx.now());
+        is_backing_off || (membership.is_unplugged(cx) && cx.state().nodes.len() > 1)
+    }
+
     pub(crate) fn on_witness_persisted(&mut self, env: &mut Environment<'_>, epoch: u64, n: u64) {
         if let Some(hosted) = env.consensus.replicas_mut().witness_in_epoch(epoch) {
             hosted.replica_mut().persisted(n);
             // Reset the backoff only now: a durable write, unlike owning the device, proves that
             // the witness can vote here.
             self.next_backoff = None;
+            self.failed_attempts = 0;
         }
     }
 
@@ -891,6 +902,8 @@ impl Arbiter {
             // The library and the store both report the same loss.
             return;
         }
+
+        self.failed_attempts = self.failed_attempts.saturating_add(1);
 
         // The exponential backoff applies only while quorum does not depend on the witness.
         let backoff = if env.contact().is_quorate() && !quorum_depends_on_witness(env.contact()) {

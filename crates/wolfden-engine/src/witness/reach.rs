@@ -223,6 +223,12 @@ impl ClusterState {
         })
     }
 
+    /// Whether a node that may need the witness is expected to confirm it soon.
+    pub(crate) fn is_witness_being_confirmed(&self, reports: &ReachReports) -> bool {
+        self.reach_of_voters(reports)
+            .any(|(_, reach, problem)| reach == Reach::Unconfirmed && problem.is_none())
+    }
+
     /// The nodes that have confirmed the witness on its current host, with or without a vote.
     pub fn nodes_confirming_witness(&self, reports: &ReachReports) -> impl Iterator<Item = NodeId> {
         let witness = self.quorum.witness.as_ref();

@@ -277,16 +277,16 @@ const VERBS: &[Verb] = &[
     ),
     verb(
         "cut",
-        "cut NODE NODE | cut NODE to NODE | cut site SITE [SITE] | cut witness | cut storage of \
-         NODE... | cut network NETWORK [of NODE | NODE NODE]",
+        "cut NODE NODE | cut NODE to NODE | cut site SITE [SITE] | cut witness | cut device \
+         DEVICE | cut storage of NODE... | cut network NETWORK [of NODE | NODE NODE]",
         Section::Anywhere,
         VerbParser::Custom(|tokens, symbols| actions::parse_cut(tokens, symbols, true)),
     ),
     verb(
         "restore",
         "restore NODE NODE | restore NODE to NODE | restore site SITE [SITE] | restore all | \
-         restore witness | restore storage [of NODE...] | restore network NETWORK [of NODE | NODE \
-         NODE]",
+         restore witness | restore device DEVICE | restore storage [of NODE...] | restore network \
+         NETWORK [of NODE | NODE NODE]",
         Section::Anywhere,
         VerbParser::Custom(|tokens, symbols| actions::parse_cut(tokens, symbols, false)),
     ),

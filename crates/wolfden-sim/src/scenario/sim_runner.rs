@@ -71,8 +71,6 @@ pub struct SimRunner {
     replies: Vec<(u64, Result<CommandOutput, RequestError>)>,
     /// What [`Condition::Finished`] waits for.
     last_wait: Option<Wait>,
-    /// `last_wait` is also kept for a command without `--wait`.
-    keeps_every_wait: bool,
     /// A request has changed the quorum settings, and the script has not let time pass since.
     has_new_quorum_settings: bool,
     writes: u32,
@@ -348,11 +346,6 @@ impl SimRunner {
     #[must_use]
     pub fn resource_lanes(&self, role: &str) -> Vec<ResourceLane> {
         self.world.as_ref().map(|world| world.resource_lanes(role)).unwrap_or_default()
-    }
-
-    /// Makes [`SimRunner::last_wait`] available for commands without `--wait` too.
-    pub fn keep_every_wait(&mut self) {
-        self.keeps_every_wait = true;
     }
 
     /// The wait for the last fault or command. Pass it to [`World::progress`].

@@ -7,6 +7,7 @@
 use clusreg::VecMap;
 use wolfden_api::call::Fault;
 use wolfden_api::{EntryPointKind, Guid, NodeId};
+use wolfden_history::AppliedFault;
 
 use super::World;
 use crate::machine::Behaviour;
@@ -76,7 +77,16 @@ impl World {
                 faults.remove(index);
             }
         }
+
+        let applied = AppliedFault { resource, entry_point: entry, fault, is_once: once };
+        self.record_applied_fault(node, applied);
         Some(fault)
+    }
+
+    /// The names of the resources into whose entry points faults are injected.
+    pub fn faulty_resources(&self) -> impl Iterator<Item = String> {
+        let faulty = self.behaviours.injected.iter().filter(|(_, faults)| !faults.is_empty());
+        faulty.map(|(id, _)| self.resource_name(*id))
     }
 
     /// Removes the faults that were injected on a node. They are lost with its service.

@@ -10,10 +10,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use wolfden_api::{Guid, NodeId, Time};
 use wolfden_engine::state::ClusterState;
-use wolfden_engine::{Activity, Effect, Lineage};
+use wolfden_engine::{Activity, Effect, Lineage, Topology};
 use wolfden_history::{
-    Command, Cuts, Fact, History, HistoryBuilder, NodeObserver, Process, Record, ResourceLane,
-    StateObserver,
+    AppliedFault, Command, Cuts, Fact, History, HistoryBuilder, NodeObserver, Process, Record,
+    ResourceLane, StateObserver,
 };
 
 use super::{Faults, World};
@@ -45,7 +45,7 @@ struct Service {
 #[derive(Default)]
 struct RawCuts {
     faults: Faults,
-    sites: Vec<String>,
+    sites: Topology<NodeId, Guid>,
     /// The name that the resource of each broken device had when the device broke.
     device_names: BTreeMap<Guid, String>,
 }
@@ -130,6 +130,16 @@ impl World {
             && let Ok(state) = self.current_state()
         {
             recorder.borrow_mut().add(self.now, Fact::Command(describe(state)));
+        }
+    }
+
+    /// Records that a node's monitor applies an injected fault to a call.
+    pub(super) fn record_applied_fault(&self, id: NodeId, applied: AppliedFault) {
+        if let Some(recorder) = &self.recorders.history
+            && let Some(state) = self.state_of(id)
+            && let Some(fact) = applied.to_fact(&self.machines[&id].name, state)
+        {
+            recorder.borrow_mut().add(self.now, fact);
         }
     }
 
@@ -247,9 +257,8 @@ impl HistoryRecorder {
     }
 
     fn observe_cuts(&mut self, world: &World) {
-        let down_sites = || world.sites.sites().iter().filter(|site| world.sites.is_down(site));
         let RawCuts { faults, sites, device_names } = &self.cuts;
-        if *faults == world.faults && sites.iter().eq(down_sites()) {
+        if *faults == world.faults && sites.has_faults_of(&world.sites) {
             return;
         }
 
@@ -258,7 +267,7 @@ impl HistoryRecorder {
         };
         self.cuts = RawCuts {
             faults: world.faults.clone(),
-            sites: down_sites().cloned().collect(),
+            sites: world.sites.clone(),
             device_names: world.faults.devices.iter().map(with_name).collect(),
         };
         self.add_cuts(world);
@@ -290,11 +299,8 @@ impl HistoryRecorder {
             }
         }
 
-        let cuts = Cuts {
-            sites: self.cuts.sites.iter().cloned().collect(),
-            device_paths,
-            ..Cuts::new(faults, network_ids)
-        };
+        let cuts = Cuts { device_paths, ..Cuts::new(faults, network_ids) };
+        let cuts = cuts.with_sites(&world.site_views(), &world.site_link_views());
         self.add(world.now, Fact::Cuts(cuts));
     }
 }

@@ -64,7 +64,7 @@ impl World {
                     }
                     SiteFault::Cut { other, cut } => self.cut_site(site, other.as_deref(), *cut),
                     SiteFault::Distance { other, quality } => {
-                        self.sites.set_quality(site, other, *quality);
+                        self.sites.change_quality(site, other, *quality);
                         self.record_command(|_| Command::link(site, other, *quality));
                     }
                 }
@@ -216,6 +216,13 @@ impl World {
 
     fn inject_service_fault(&mut self, kind: ServiceFault, name: &str) -> Result<(), SimError> {
         let node = self.find_node(name)?;
+        if matches!(
+            kind,
+            ServiceFault::Start | ServiceFault::ForceQuorum | ServiceFault::PreventQuorum
+        ) {
+            self.sites.power_site_of(&node);
+        }
+
         match kind {
             ServiceFault::Kill => self.kill(node),
             ServiceFault::Freeze => self.freeze(node),

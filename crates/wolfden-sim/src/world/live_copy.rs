@@ -378,7 +378,10 @@ impl World {
             }
         }
         for link in &conditions.site_links {
-            self.sites.set_quality(&link.from, &link.to, link.quality);
+            self.sites.set_quality(&link.from, &link.to, link.designed.unwrap_or(link.quality));
+            if link.designed.is_some() {
+                self.sites.change_quality(&link.from, &link.to, link.quality);
+            }
         }
     }
 

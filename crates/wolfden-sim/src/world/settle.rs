@@ -4,7 +4,7 @@
 use clusreg::VecMap;
 use wolfden_api::{Level, Millis, Time};
 use wolfden_engine::state::ClusterState;
-use wolfden_engine::{ArbitrationStep, Engine, Lineage, Notice, NoticePosition};
+use wolfden_engine::{ArbitrationStep, Engine, Lineage, Notice, NoticePosition, VoteDecision};
 use wolfden_view::wait::{
     self, Machines, NodeStatus, Pending, Progress, QuietPeriod, Service, Survey, Wait,
 };
@@ -111,8 +111,13 @@ impl World {
     /// Begins the wait for a command or fault that is about to be applied.
     #[must_use]
     pub fn begin_wait(&self, wait: Wait) -> Wait {
-        let baseline = self.survey_for(&wait).baseline();
-        wait.after(baseline)
+        wait.after(self.survey().version())
+    }
+
+    /// Whether the leader has said that it is still changing the votes.
+    #[must_use]
+    pub fn are_votes_changing(&self) -> bool {
+        self.survey().votes.decision.is_some_and(VoteDecision::is_pending)
     }
 
     /// See [`Wait::is_pending`]. A real client cannot act before a commit has reached the other
@@ -143,20 +148,22 @@ impl World {
         wait.progress(&self.survey_for(wait))
     }
 
-    /// What a client would learn from the node with the newest state.
+    /// What a client would learn from the node with the newest state. Among those, the leader is the
+    /// first to know its decision about the votes.
     pub(crate) fn survey(&self) -> Survey<'_> {
         let machines = self.machines.values().filter_map(|m| Some((m, m.engine.as_ref()?)));
         let newest = machines
             .filter(|(_, engine)| engine.has_state())
             .map(|(m, engine)| (m.is_quorate(self.now), m.lineage, engine))
             .max_by_key(|(has_quorum, lineage, engine)| {
-                (*has_quorum, *lineage, engine.state().applied)
+                (*has_quorum, *lineage, engine.state().applied, engine.is_leader())
             });
         let Some((has_quorum, _, engine)) = newest else { return Survey::default() };
         Survey {
             state: Some(engine.state()),
             has_quorum,
             reach_reports: engine.reach_reports(),
+            votes: engine.vote_status(),
             machines: None,
         }
     }

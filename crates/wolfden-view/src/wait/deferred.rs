@@ -2,7 +2,6 @@
 
 use std::fmt;
 
-use serde::{Deserialize, Serialize};
 use wolfden_api::{Guid, Millis};
 use wolfden_engine::state::ResourceState;
 
@@ -12,7 +11,7 @@ use crate::admin_command::{AdminCommand, CommandLine};
 
 /// Something that changes only after a long timer, or when an administrator acts. It is displayed
 /// as sentences.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Deferred {
     NoQuorum,
     /// A node's service has lost quorum, and is restarted `delay` later.
@@ -20,12 +19,11 @@ pub enum Deferred {
         node: String,
         delay: Millis,
     },
-    /// A resource stays failed until RetryPeriodOnFailure has passed. `generation` distinguishes
-    /// one failure from the next.
+    /// A resource stays failed until RetryPeriodOnFailure has passed.
     FailedResource {
         name: String,
+        id: Guid,
         group: Guid,
-        generation: u64,
     },
     Quarantine {
         node: String,
@@ -61,8 +59,8 @@ impl Survey<'_> {
         for resource in state.resources.values().filter(|r| r.state == ResourceState::Failed) {
             deferred.push(Deferred::FailedResource {
                 name: resource.config.name.clone(),
+                id: resource.id,
                 group: resource.group,
-                generation: resource.generation,
             });
         }
         for node in state.nodes.values().filter(|node| node.quarantined_until.is_some()) {
@@ -77,21 +75,6 @@ impl Survey<'_> {
         deferred.extend(state.capacity.balance_at.map(|_| Deferred::LoadBalancing));
         deferred.sort();
         deferred
-    }
-}
-
-impl Deferred {
-    /// The group that it concerns.
-    pub(super) fn group(&self) -> Option<Guid> {
-        match self {
-            Deferred::FailedResource { group, .. } | Deferred::Failback { group, .. } => {
-                Some(*group)
-            }
-            Deferred::NoQuorum
-            | Deferred::ServiceRestart { .. }
-            | Deferred::Quarantine { .. }
-            | Deferred::LoadBalancing => None,
-        }
     }
 }
 

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use wolfden_api::codes::win32;
-use wolfden_api::{DrainMode, Guid, NodeId, NodeRef, Operation, Refusal};
+use wolfden_api::{DrainMode, NodeId, NodeRef, Operation, Refusal};
 use wolfden_engine::state::{
     ClusterState, DrainStatus, Group, GroupState, NodeState, Resource, ResourceState,
 };
@@ -43,9 +43,9 @@ pub enum Goal {
     AllJoined,
     /// The nodes' services have exited.
     Stopped,
-    /// No resource has failed since the wait began.
+    /// None of the groups that the command has started or moved has failed.
     NoFailure,
-    /// None of the groups that the node's resumption has started or moved has failed.
+    /// The same, for the resumption of a node.
     Resumed,
 }
 
@@ -165,7 +165,7 @@ impl Goal {
             }
             (Goal::Drained { is_forced }, _, _) => {
                 wait.nodes.iter().try_for_each(|node| check_drained(state, node, is_forced))?;
-                check_no_failure(state, deferred)
+                check_no_failure(wait, state, deferred)
             }
             (Goal::Evicted, _, _) => match wait.nodes.iter().find(|n| state.find_node(n).is_some())
             {
@@ -195,7 +195,7 @@ impl Goal {
                 let mut expected = wait.nodes.iter().filter(|name| !is_excused(name));
                 expected.try_for_each(|node| check_joined(state, survey.has_quorum, node))
             }
-            (Goal::NoFailure | Goal::Resumed, _, _) => check_no_failure(state, deferred),
+            (Goal::NoFailure | Goal::Resumed, _, _) => check_no_failure(wait, state, deferred),
             (Goal::Any | Goal::Revived | Goal::Stopped, _, _) => Ok(()),
             // Someone else has deleted the object.
             (Goal::Online { .. } | Goal::Offline | Goal::Moved { .. }, _, _) => Ok(()),
@@ -286,12 +286,19 @@ fn check_drained(state: &ClusterState, name: &str, is_forced: bool) -> Result<()
     Err(Refusal::new(win32::ERROR_HOST_NODE_NOT_AVAILABLE, text))
 }
 
-fn check_no_failure(state: &ClusterState, deferred: &[Deferred]) -> Result<(), Refusal> {
-    let mut failed_groups = deferred.iter().filter_map(|item| match item {
-        Deferred::FailedResource { group, .. } => Some(*group),
+/// Judges only the groups that the command has moved or started.
+fn check_no_failure(
+    wait: &Wait,
+    state: &ClusterState,
+    deferred: &[Deferred],
+) -> Result<(), Refusal> {
+    let failed_groups = deferred.iter().filter_map(|item| match item {
+        Deferred::FailedResource { group, .. } => state.groups.get(group),
         _ => None,
     });
-    failed_groups.try_for_each(|id: Guid| check_group_online(state, &state.groups[&id]))
+    failed_groups
+        .filter(|group| wait.has_requested(state, group))
+        .try_for_each(|group| check_group_online(state, group))
 }
 
 fn check_joined(state: &ClusterState, has_quorum: bool, name: &str) -> Result<(), Refusal> {

@@ -53,6 +53,8 @@ pub struct NodeStatus {
     /// The version of its copy of the state.
     pub version: StateVersion,
     pub is_quorate: bool,
+    /// It leads, and so is the first to know its decision about the votes.
+    pub is_leader: bool,
     /// This incarnation of its service has been admitted, and may start resources.
     pub is_member: bool,
     /// Its service has not had quorum since it started.
@@ -85,6 +87,7 @@ impl NodeStatus {
         NodeStatus {
             version: StateVersion::of(state),
             is_quorate: engine.is_quorate(now),
+            is_leader: engine.is_leader(),
             is_member: phase == MembershipPhase::Member && engine.may_start_resources(),
             is_starting: phase == MembershipPhase::Starting,
             is_in_grace: engine.is_in_grace(now),
@@ -309,8 +312,8 @@ impl Machines {
                 || state.lost_links.iter().any(is_repair_unnoticed)
         };
 
-        let used = state.config.networks.iter().filter(|network| network.is_internal());
-        used.filter(move |network| is_outdated(network.id)).map(|network| network.name.clone())
+        let networks = state.config.networks.iter();
+        networks.filter(move |network| is_outdated(network.id)).map(|network| network.name.clone())
     }
 
     /// What a cluster faces whose lease outlasts its majority.

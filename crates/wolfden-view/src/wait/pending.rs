@@ -4,14 +4,14 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 use wolfden_api::{Guid, Millis};
-use wolfden_engine::ReachReports;
 use wolfden_engine::state::{ClusterState, DrainStatus, Group, Node, NodeState, ResourceState};
+use wolfden_engine::{ReachReports, StateVersion, VoteDecision, VoteStatus};
 
 use super::Machines;
 use crate::{LocalStatus, ViewContext};
 
-/// Nodes with enough votes may still never form a cluster, and a vote may never be able to move.
-/// After this long without activity, neither is expected any more.
+/// Nodes with enough votes may still never form a cluster, and the leader may hold back a vote for as
+/// long as a link is unreliable. After this long without activity, neither is expected any more.
 const QUORUM_TIMEOUT: Millis = Millis(90_000);
 
 /// What is known about a cluster at one moment.
@@ -22,6 +22,8 @@ pub struct Survey<'a> {
     pub has_quorum: bool,
     /// See [`LocalStatus::reach_reports`].
     pub reach_reports: &'a ReachReports,
+    /// What that node knows about the leader's decision.
+    pub votes: VoteStatus,
     /// `None` if the survey is that of a single node.
     pub machines: Option<Machines>,
 }
@@ -67,8 +69,8 @@ pub enum Pending {
     QuorumLoss,
     /// The only node of the survey has no quorum, so it cannot tell what the others are doing.
     NoQuorumHere,
-    /// The votes in force have yet to follow the settings and the membership.
-    Votes,
+    /// The leader may still change the votes. `None` if it has not decided since the state changed.
+    Votes(Option<VoteDecision>),
     /// A timeout was lowered, and leases of the old length may still be running.
     PreviousTimeouts,
     /// The [`QuietPeriod`] has lasted only this long.
@@ -123,8 +125,15 @@ impl<'a> Survey<'a> {
             state: Some(state),
             has_quorum: local.quorate,
             reach_reports: &local.reach_reports,
+            votes: local.votes,
             machines: None,
         }
+    }
+
+    /// Where the log stands, for [`Wait::after`](super::Wait::after); `None` without quorum.
+    #[must_use]
+    pub fn version(&self) -> Option<StateVersion> {
+        self.state.filter(|_| self.has_quorum).map(StateVersion::of)
     }
 
     /// Everything that is pending, starting with causes. The cluster has settled if there is
@@ -141,13 +150,13 @@ impl<'a> Survey<'a> {
         let current_state = self.state.filter(|_| self.has_quorum);
         let in_state = current_state
             .into_iter()
-            .flat_map(move |state| pending_in_state(state, self.reach_reports, period));
+            .flat_map(move |state| pending_in_state(state, self.votes.decision, period));
         let detection =
             (elapsed < period.length(self.state)).then_some(Pending::Detection(elapsed));
 
         let is_expected = move |item: &Pending| {
             elapsed < QUORUM_TIMEOUT
-                || !matches!(item, Pending::Quorum | Pending::QuorumLoss | Pending::Votes)
+                || !matches!(item, Pending::Quorum | Pending::QuorumLoss | Pending::Votes(_))
         };
         of_machines.into_iter().chain(in_state).filter(is_expected).chain(detection)
     }
@@ -165,7 +174,13 @@ impl Default for Survey<'_> {
     /// The survey of a cluster in which no service runs.
     fn default() -> Self {
         static NO_REPORTS: ReachReports = ReachReports::new();
-        Survey { state: None, has_quorum: false, reach_reports: &NO_REPORTS, machines: None }
+        Survey {
+            state: None,
+            has_quorum: false,
+            reach_reports: &NO_REPORTS,
+            votes: VoteStatus::default(),
+            machines: None,
+        }
     }
 }
 
@@ -188,11 +203,11 @@ impl QuietPeriod {
     }
 }
 
-fn pending_in_state<'a>(
-    state: &'a ClusterState,
-    reach_reports: &'a ReachReports,
+fn pending_in_state(
+    state: &ClusterState,
+    votes: Option<VoteDecision>,
     period: QuietPeriod,
-) -> impl Iterator<Item = Pending> + 'a {
+) -> impl Iterator<Item = Pending> {
     let nodes = state.nodes.values().filter_map(move |node| {
         let activity = node_activity(state, node, period)?;
         Some(Pending::Node { name: node.config.name.clone(), activity })
@@ -220,7 +235,7 @@ fn pending_in_state<'a>(
         state: state.displayed_state(resource),
     });
 
-    let votes = state.is_vote_change_due(reach_reports).then_some(Pending::Votes);
+    let votes = votes.is_none_or(VoteDecision::is_pending).then_some(Pending::Votes(votes));
     let timeouts = state.expirable_timeouts_index().map(|_| Pending::PreviousTimeouts);
     nodes.chain(resources).chain(groups).chain(dependent_groups).chain(votes).chain(timeouts)
 }
@@ -281,7 +296,7 @@ impl Pending {
             | Pending::Quorum
             | Pending::QuorumLoss
             | Pending::NoQuorumHere
-            | Pending::Votes
+            | Pending::Votes(_)
             | Pending::PreviousTimeouts
             | Pending::Detection(_) => false,
         }
@@ -346,7 +361,11 @@ impl fmt::Display for Pending {
             Pending::Quorum => f.write_str("there are enough votes, but no quorum yet"),
             Pending::QuorumLoss => f.write_str("the cluster is about to lose quorum"),
             Pending::NoQuorumHere => f.write_str("the responding node has no quorum"),
-            Pending::Votes => f.write_str("the votes are still changing"),
+            Pending::Votes(None) => f.write_str("the cluster has not decided on the votes yet"),
+            Pending::Votes(Some(VoteDecision::Blocked { by, .. })) => {
+                write!(f, "the votes may still change, because {by}")
+            }
+            Pending::Votes(Some(_)) => f.write_str("the votes are still changing"),
             Pending::PreviousTimeouts => f.write_str("a lowered timeout has not taken effect yet"),
             Pending::Detection(elapsed) => {
                 write!(f, "the last change was only {} ms ago", elapsed.0)

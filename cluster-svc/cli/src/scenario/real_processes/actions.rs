@@ -117,7 +117,7 @@ impl ScenarioCluster {
     }
 
     async fn add_node(&mut self, name: &str) -> Result<Result<(), RequestError>> {
-        let baseline = self.running_lab()?.baseline().await;
+        let before = self.running_lab()?.version().await;
         let response = self
             .client
             .lab()?
@@ -130,7 +130,7 @@ impl ScenarioCluster {
         }
 
         let start = Fault::of_node(ServiceFault::Start, name);
-        self.fault_wait = Some(start.wait(Vec::new(), self.lab_now()).after(baseline));
+        self.fault_wait = Some(start.wait(Vec::new(), self.lab_now()).after(before));
         Ok(response.map(drop).map_err(to_request_error))
     }
 

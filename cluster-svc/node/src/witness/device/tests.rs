@@ -262,7 +262,7 @@ fn io_errors_name_the_path() {
         device.claim(NODE).expect_err("cut"),
         device.copy_newest(&claim, VOTER, true).expect_err("cut"),
     ] {
-        assert!(error.to_string().contains("cluster lab restore storage"), "{error}");
+        assert!(error.to_string().contains("path of this node is cut"), "{error}");
     }
 }
 

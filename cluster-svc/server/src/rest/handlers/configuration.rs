@@ -123,7 +123,8 @@ pub(in crate::rest) async fn apply(
         // The changes have been made, and the wait reports a resource that stays failed.
         let _ = api.submit(vec![operation]).await;
     }
-    let view = ConfigurationView { wait_token: Some(waiter.to_token()), ..plan_view(&plan, true) };
+    let wait_token = Some(api.committed_wait(&waiter).await.to_token());
+    let view = ConfigurationView { wait_token, ..plan_view(&plan, true) };
     Ok(Json(view).into_response())
 }
 

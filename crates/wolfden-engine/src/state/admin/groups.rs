@@ -182,6 +182,7 @@ impl ClusterState {
             self.check_all_nodes_up_for_deletion(resource)?;
         }
 
+        self.attribute_group(id, effects);
         if let Some(group) = self.groups.get_mut(&id) {
             group.deleting = true;
             group.moving = None;
@@ -418,6 +419,8 @@ impl Group {
             source_node: None,
             state_sequence: 0,
             counted_state: GroupState::Offline,
+            origin: crate::state::Origin::default(),
+            requested_at: 0,
         }
     }
 

@@ -19,6 +19,7 @@ use crate::state::policy::locked_mode::Urgency;
 use crate::state::policy::memory_capacity::MemoryFit;
 use crate::state::policy::placement;
 use crate::state::properties::common;
+use crate::state::{Origin, Trigger};
 
 impl ClusterState {
     /// A resource by id.
@@ -606,28 +607,38 @@ impl ClusterState {
     pub(in crate::state) fn fire_due_timers(&mut self, effects: &mut Effects) {
         let at = effects.at;
         let due = |t: Option<Time>| t.is_some_and(|t| t <= at);
-        for resource in self.resources.values().filter(|r| due(r.restart_at)) {
-            effects.touch(resource.group);
+        let mut resumed = Vec::new();
+        for resource in self.resources.select_mut(|r| due(r.restart_at) || due(r.offline_retry_at))
+        {
+            resource.offline_retry_at.take_if(|until| *until <= at);
+            resumed.push((resource.group, resource.origin));
         }
-        for resource in self.resources.select_mut(|r| due(r.offline_retry_at)) {
-            resource.offline_retry_at = None;
-            effects.touch(resource.group);
+        for (id, origin) in resumed {
+            if let Some(group) = self.groups.get_mut(&id).filter(|group| group.moving.is_none()) {
+                group.origin = origin;
+            }
+            effects.touch(id);
         }
 
+        effects.begin(Trigger::Timer);
         let retries =
             self.in_call_order(self.resources.values().filter(|r| due(r.retry_at)).map(|r| r.id));
         for id in retries {
             self.retry_failed(id, effects);
         }
 
+        // These end a wait, and so continue what began it.
+        effects.origin = Origin::default();
         self.expire_quarantines(effects);
         self.expire_owner_wait(effects);
         self.end_cold_start(effects);
         self.expire_isolation(effects);
         self.expire_shutdowns(effects);
         if due(self.capacity.balance_at) {
+            effects.begin(Trigger::Timer);
             self.balance(effects);
             self.schedule_balancing(at);
+            effects.origin = Origin::default();
         }
         self.touch_dependents(None, effects);
 

@@ -606,6 +606,7 @@ impl Resource {
             details: None,
             state_sequence: 0,
             counted_state: ResourceState::Offline,
+            origin: crate::state::Origin::default(),
             registered_name: None,
         }
     }

@@ -16,7 +16,6 @@ use wolfden_api::{ChangeOptions, Guid, NodeId, Refusal, Time, names};
 use super::group_state::GroupState;
 use super::name_index::NameIndex;
 use crate::replica::{VoterId, Voters};
-use crate::state::RemovalCause;
 use crate::state::command::CommandOutput;
 use crate::state::nodes::cluster_shutdown::ShutdownState;
 use crate::state::nodes::cold_start::ColdStart;
@@ -29,6 +28,7 @@ use crate::state::properties::typed_config::{
 };
 use crate::state::recent_notices::RecentNotices;
 use crate::state::upgrade::Upgrade;
+use crate::state::{Origin, RemovalCause};
 
 /// The replicated state. See `codec` for its serialization.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -161,6 +161,8 @@ pub struct Node {
     pub program_version: Option<String>,
     /// Its local time is UTC plus this much, as it has last reported.
     pub utc_offset_minutes: i16,
+    /// What began its latest join, stop, loss, pause, drain or resumption.
+    pub origin: Origin,
 }
 
 /// A node's membership state. Combined with `paused`, it gives the CLUSTER_NODE_STATE.
@@ -230,6 +232,11 @@ pub struct Group {
     pub state_sequence: u32,
     /// The displayed state that `state_sequence` belongs to.
     pub(in crate::state) counted_state: GroupState,
+    /// What began its latest move, or the latest work of one of its resources.
+    pub origin: Origin,
+    /// The log index of the last request that has moved, started or stopped it; 0 if none has. A
+    /// later failure changes only `origin`.
+    pub requested_at: u64,
 }
 
 /// Resources that may veto a drain are being asked (CLUS_CHAR_VETO_DRAIN).
@@ -324,6 +331,8 @@ pub struct Resource {
     pub(in crate::state) counted_state: ResourceState,
     /// For a network name: what it has registered since Online was last called.
     pub registered_name: Option<Arc<RegisteredName>>,
+    /// What began its latest start, stop or failure.
+    pub origin: Origin,
 }
 
 /// The private properties of a network name that take effect only when it comes online.

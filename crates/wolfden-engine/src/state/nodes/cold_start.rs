@@ -95,6 +95,10 @@ impl ClusterState {
             }
         }
 
+        for group in self.groups.keys().copied().collect::<Vec<_>>() {
+            self.attribute_group(group, effects);
+        }
+
         let until = (!waiting.is_empty()).then(|| effects.at + self.config.group_wait_delay);
         if !kept_offline.is_empty() {
             let names = self.quoted_group_names(&kept_offline);

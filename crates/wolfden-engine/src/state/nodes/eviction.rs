@@ -1,8 +1,8 @@
 //! Eviction: removes a node and every reference to it (reference 02.8).
 //!
 //! A running node stops first: its groups move away, its vote is taken, its service leaves, and
-//! then it is evicted. So eviction is refused while a group has nowhere to go, or no other node may
-//! vote.
+//! then it is evicted. So eviction is refused while a group has nowhere to go, or the other nodes
+//! could not keep quorum.
 
 use wolfden_api::codes::events::NM_NODE_EVICTED;
 use wolfden_api::codes::win32;
@@ -12,6 +12,7 @@ use wolfden_api::{Level, Millis, NodeId, Refusal};
 
 use super::network;
 use super::replacement::WAIT_SECONDS_FACT;
+use crate::quorum::{QuorumStatus, WitnessAccess, quorum_status, rebalance};
 use crate::state::command::CommandOutput;
 use crate::state::effects::Effects;
 use crate::state::model::cluster_state::{ClusterState, Group, MoveKind, Node, NodeState};
@@ -44,6 +45,16 @@ impl ClusterState {
             ));
         }
 
+        if self.quorum.forced_by == Some(id) {
+            return Err(Refusal::new(
+                win32::ERROR_CANT_EVICT_ACTIVE_NODE,
+                format!(
+                    "Node '{name}' has the only vote, because it has forced quorum. First start or \
+                     evict the missing nodes, until a majority is present."
+                ),
+            ));
+        }
+
         let is_up = node.state == NodeState::Up;
         let incarnation = node.incarnation;
         // Groups that wait for this node to restart may be placed elsewhere now.
@@ -71,6 +82,18 @@ impl ClusterState {
             return Ok(CommandOutput::Done);
         }
 
+        // If no other node may vote at all, a rule of the configuration says so.
+        let others_may_vote = self.nodes.values().any(|n| n.id != id && n.config.weight == 1);
+        if others_may_vote && self.is_needed_for_quorum(id) {
+            return Err(Refusal::new(
+                win32::ERROR_CANT_EVICT_ACTIVE_NODE,
+                format!(
+                    "The cluster would lose quorum without the vote of node '{name}'. First start or \
+                     evict the nodes that are down."
+                ),
+            ));
+        }
+
         if let Some(node) = self.nodes.get_mut(&id).filter(|node| !node.evicting) {
             node.evicting = true;
             let text = format!("Node '{name}' is to be evicted: its service stops first.");
@@ -78,6 +101,24 @@ impl ClusterState {
             self.on_node_leaving(id, incarnation, true, effects)?;
         }
         Ok(CommandOutput::Pending)
+    }
+
+    /// Whether a node has a vote that the nodes which stay can neither take over nor do without.
+    fn is_needed_for_quorum(&self, id: NodeId) -> bool {
+        let mut votes = self.votes();
+        if !votes.nodes.remove(&id).is_some_and(|vote| vote.dynamic) {
+            return false;
+        }
+
+        let mut staying = self.up_nodes();
+        staying.remove(&id);
+        let is_hosted = self.quorum.witness.as_ref().is_some_and(|witness| witness.host.is_some());
+        votes.nodes.retain(|node, _| !self.is_being_evicted(*node));
+        // A witness that has neither a host nor a vote is not given one.
+        votes.witness = votes.witness.filter(|witness| is_hosted || witness.dynamic);
+        let access = if is_hosted { WitnessAccess::Owned } else { WitnessAccess::Unreachable };
+        quorum_status(&rebalance(&votes, &staying, is_hosted), &staying, access)
+            == QuorumStatus::Lost
     }
 
     /// Whether the node is to be evicted as soon as nothing runs on it.

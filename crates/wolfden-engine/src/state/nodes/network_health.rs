@@ -11,6 +11,8 @@
 //!    nodes that merely do not hear each other, neither is blamed.
 //! 3. It is alone in its subnet, and none of its cross-subnet routes works. Then two nodes are both
 //!    blamed, as on Windows.
+//!
+//! A network with Role 0 carries no heartbeats, so only the first case can be noticed on it.
 
 use clusreg::VecSet;
 use serde::{Deserialize, Serialize};
@@ -34,7 +36,7 @@ pub type LostLink = (NodeId, NodeId, Guid);
 /// The state of a node's interface; the numbers are those of CLUSTER_NETINTERFACE_STATE.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum InterfaceState {
-    /// Its node is not up, or the network is not used.
+    /// Its node is not up.
     Unavailable = 0,
     /// Its cable is disconnected, or it reaches no other interface.
     Failed = 1,
@@ -47,7 +49,7 @@ pub enum InterfaceState {
 /// The state of a network; the numbers are those of CLUSTER_NETWORK_STATE.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum NetworkState {
-    /// Nobody uses it, or no node that is up has an interface on it.
+    /// No node that is up has an interface on it.
     Unavailable = 0,
     /// All of its interfaces have failed, or no two of the others hear each other.
     Down = 1,
@@ -143,11 +145,6 @@ impl ClusterState {
 
     /// The nodes that can use a network now.
     fn active_nodes(&self, network: &Network) -> VecSet<NodeId> {
-        // Role 0 means that the cluster does not use the network.
-        if network.role == 0 {
-            return VecSet::new();
-        }
-
         let is_up =
             |id: &&NodeId| self.nodes.get(id).is_some_and(|node| node.state == NodeState::Up);
         network.interfaces.keys().filter(is_up).copied().collect()

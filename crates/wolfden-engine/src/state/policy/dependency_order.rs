@@ -23,10 +23,11 @@
 use std::cmp::Reverse;
 use std::sync::Arc;
 
-use clusreg::VecSet;
+use clusreg::{VecMap, VecSet};
 use wolfden_api::{Guid, Level, names};
 
 use crate::Change;
+use crate::state::Origin;
 use crate::state::effects::Effects;
 use crate::state::model::cluster_state::{
     ClusterState, Group, NodeState, RegisteredName, Resource, ResourceState,
@@ -87,6 +88,9 @@ impl ClusterState {
     /// Reconciles all touched groups until nothing more is due, highest priority first (reference
     /// 2.6).
     pub(in crate::state) fn reconcile_groups(&mut self, effects: &mut Effects) {
+        let origin = effects.origin;
+        // A move ends in one round, and the start on its new owner follows in the next.
+        let mut origins: VecMap<Guid, Origin> = VecMap::new();
         loop {
             if std::mem::take(&mut effects.has_started_group) {
                 self.touch_dependents(None, effects);
@@ -101,9 +105,14 @@ impl ClusterState {
             let groups = self.in_placement_order(std::mem::take(&mut effects.touched));
             effects.settled.extend(&groups);
             for group in groups {
+                let own = self.origin_for_steps_of(group, origin);
+                let earlier = origins.get(&group).filter(|earlier| earlier.index > own.index);
+                effects.origin = earlier.copied().unwrap_or(own);
+                origins.insert(group, effects.origin);
                 self.reconcile_group(group, effects);
                 self.count_state_changes(group);
             }
+            effects.origin = origin;
         }
 
         self.finish_cluster_stop(effects);
@@ -384,12 +393,13 @@ impl ClusterState {
         effects: &mut Effects,
     ) {
         let at = effects.at;
-        let Some(resource) = self.resources.get_mut(&id) else { return };
-        let before = std::mem::replace(&mut resource.state, state);
-        if before == state {
+        if self.resources.get(&id).is_none_or(|resource| resource.state == state) {
             return;
         }
 
+        self.attribute_resource(id, effects);
+        let Some(resource) = self.resources.get_mut(&id) else { return };
+        let before = std::mem::replace(&mut resource.state, state);
         resource.since = at;
         let is_going_offline = matches!(
             state,

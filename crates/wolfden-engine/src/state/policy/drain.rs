@@ -133,6 +133,7 @@ impl ClusterState {
         let groups =
             self.in_placement_order(self.groups.values().filter(|g| g.owner == id).map(|g| g.id));
         for group_id in groups {
+            self.attribute_group(group_id, effects);
             let Some(group) = self.groups.get(&group_id) else { continue };
             if group.moving.as_ref().is_some_and(|m| m.to != id) {
                 self.record_drained_group(id, group_id);

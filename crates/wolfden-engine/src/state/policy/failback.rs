@@ -69,20 +69,25 @@ impl ClusterState {
         if !group.config.auto_failback || group.failback_suspended {
             return;
         }
-        if group.moving.is_some() {
+        if let Some(moving) = &group.moving {
+            // Unless it will then fail back, the command has not affected it. A manual move
+            // suspends failback when it ends.
+            if moving.kind != MoveKind::Manual
+                && self.more_preferred_owner(group, moving.to).is_some()
+            {
+                self.attribute_group(id, effects);
+            }
             if let Some(group) = self.groups.get_mut(&id) {
                 group.failback_at = Some(effects.at);
             }
             return;
         }
 
-        let Some(target) = self.more_preferred_owner(group) else { return };
+        let Some(target) = self.more_preferred_owner(group, group.owner) else { return };
         if self.lock_against_move(group, Urgency::Optional).is_some() {
             // A library releases its lock by itself, as when a backup ends.
-            if self.locked_resource_in(id).is_some()
-                && let Some(group) = self.groups.get_mut(&id)
-            {
-                group.failback_at = Some(effects.at + LOCK_RETRY_DELAY);
+            if self.locked_resource_in(id).is_some() {
+                self.postpone_failback(id, effects.at + LOCK_RETRY_DELAY, effects);
             }
             return;
         }
@@ -102,9 +107,7 @@ impl ClusterState {
             .time_of_day(self.nodes.get(&group.owner).map_or(0, |node| node.utc_offset_minutes));
         if let Some((start, end)) = group.config.failback_window {
             if !is_in_window((start, end), time_of_day) {
-                if let Some(group) = self.groups.get_mut(&id) {
-                    group.failback_at = Some(effects.at + until_hour(start, time_of_day));
-                }
+                self.postpone_failback(id, effects.at + until_hour(start, time_of_day), effects);
                 reasons.push(format!("the window is {start}:00 to {end}:00"));
                 let text = format!(
                     "Group '{name}' will go back to '{target_name}' when its failback window opens."
@@ -116,6 +119,13 @@ impl ClusterState {
         }
 
         self.begin_move(id, target, MoveKind::Failback, Urgency::Optional, reasons, effects);
+    }
+
+    fn postpone_failback(&mut self, id: Guid, until: Time, effects: &Effects) {
+        self.attribute_group(id, effects);
+        if let Some(group) = self.groups.get_mut(&id) {
+            group.failback_at = Some(until);
+        }
     }
 
     /// FailbackGroupsPerPolicy (MS-CMRP 3.1.4.2.127): moves to a resumed node the groups whose
@@ -133,7 +143,9 @@ impl ClusterState {
             }
 
             let fails_back = group.config.auto_failback && !group.failback_suspended;
-            let reason = if fails_back && self.more_preferred_owner(group) == Some(node) {
+            let reason = if fails_back
+                && self.more_preferred_owner(group, group.owner) == Some(node)
+            {
                 "AutoFailbackType is 1, and the resumed node comes first in the preferred owners"
             } else if self.nodes.get(&group.owner).is_some_and(|owner| owner.paused) {
                 "its owner is paused"
@@ -146,10 +158,9 @@ impl ClusterState {
     }
 
     /// The first preferred owner before the present one that can host the group.
-    fn more_preferred_owner(&self, group: &Group) -> Option<NodeId> {
+    fn more_preferred_owner(&self, group: &Group, owner: NodeId) -> Option<NodeId> {
         let preferred = &group.config.preferred_owners;
-        let current_rank =
-            preferred.iter().position(|n| *n == group.owner).unwrap_or(preferred.len());
+        let current_rank = preferred.iter().position(|n| *n == owner).unwrap_or(preferred.len());
         preferred[..current_rank]
             .iter()
             .copied()

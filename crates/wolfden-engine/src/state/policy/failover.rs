@@ -124,6 +124,7 @@ impl ClusterState {
 
         let to_name = self.node_name(to);
         self.set_options(Scope::Group(id), None);
+        self.attribute_group(id, effects);
         let Some(group) = self.groups.get_mut(&id) else { return };
         group.moving = Some(Move { to, kind, is_return: false });
         group.source_node = None;
@@ -165,6 +166,7 @@ impl ClusterState {
         group.moving = None;
         group.source_node = None;
         self.set_options(Scope::Group(id), None);
+        self.attribute_group(id, effects);
 
         let text = format!(
             "The move of group '{name}' is cancelled; it stays on '{}'.",
@@ -262,6 +264,7 @@ impl ClusterState {
         let to_name = self.node_name(to);
         let start_delay = group.config.start_delay;
 
+        self.attribute_group(id, effects);
         let Some(group) = self.groups.get_mut(&id) else { return };
         group.owner = to;
         group.awaits_host = false;

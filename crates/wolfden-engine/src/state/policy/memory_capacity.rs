@@ -45,6 +45,8 @@ pub struct Capacity {
     pub preempted: VecMap<Guid, Guid>,
     /// When the balancer runs next.
     pub balance_at: Option<Time>,
+    /// The log index at which periodic balancing was enabled.
+    pub balances_since: u64,
 }
 
 /// Whether a node has enough memory for a group.
@@ -173,6 +175,7 @@ impl ClusterState {
                 continue;
             };
             if self.capacity.preempted.insert(victim, id).is_none() {
+                self.attribute_group(victim, effects);
                 let owner = self.owner_name(victim);
                 effects
                     .log_event_on::<RCM_GROUP_PREEMPTED>(owner, &[&name, &victim_name])
@@ -230,6 +233,9 @@ impl ClusterState {
     pub(in crate::state) fn schedule_balancing(&mut self, now: Time) {
         let is_wanted =
             self.config.balancer_mode >= BALANCE_PERIODICALLY && self.is_memory_tracked();
+        if is_wanted && self.capacity.balance_at.is_none() {
+            self.capacity.balances_since = self.applied;
+        }
         let pending = self.capacity.balance_at.filter(|at| *at > now);
         self.capacity.balance_at = is_wanted.then(|| pending.unwrap_or(now + BALANCE_INTERVAL));
     }

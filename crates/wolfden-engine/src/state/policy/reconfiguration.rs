@@ -89,10 +89,12 @@ impl ClusterState {
         let Some(group) = self.groups.get_mut(&old.id) else { return };
 
         // The failback window may have moved.
+        let is_unlocked = old.config.locked_from_moving && !group.config.locked_from_moving;
         if group.failback_at.is_some() {
             group.failback_at = Some(effects.at);
+            self.attribute_group(old.id, effects);
         }
-        if old.config.locked_from_moving && !group.config.locked_from_moving {
+        if is_unlocked {
             self.move_stranded_groups_off_paused_nodes(effects);
         }
     }

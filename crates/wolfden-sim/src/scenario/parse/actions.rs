@@ -383,6 +383,12 @@ pub(super) fn parse_cut(tokens: &mut Tokens, symbols: &SymbolTable, cut: bool) -
     if tokens.accept("witness") {
         return Ok(fault_step(Fault::Witness { cut }));
     }
+    if tokens.peek_name().is_none_or(|name| symbols.nodes.find(name).is_none())
+        && tokens.accept("device")
+    {
+        let device = tokens.expect_next("the name of a disk or witness")?;
+        return Ok(fault_step(Fault::Device { device, fault: DeviceFault::Broken(cut) }));
+    }
     if tokens.accept("storage") {
         if !cut && tokens.is_at_end() {
             return Ok(fault_step(Fault::Storage { nodes: symbols.nodes.to_vec(), cut }));

@@ -144,7 +144,7 @@ impl SimRunner {
         let deadline = self.world()?.now() + wait_limit(line);
         loop {
             let response = match translate(self.world()?, &line.command) {
-                Ok(operations) => self.submit_operations(operations, line, from)?,
+                Ok(operations) => self.submit_operations(operations, from)?,
                 Err(error) => Err(error),
             };
             let now = self.world()?.now();
@@ -160,22 +160,21 @@ impl SimRunner {
     fn submit_operations(
         &mut self,
         operations: Vec<Operation>,
-        line: &CommandLine,
         from: Option<&str>,
     ) -> Result<Result<(), RequestError>, SimError> {
-        // Noting what is already pending takes time in a large cluster.
-        let needs_wait = line.wait.is_some() || self.keeps_every_wait;
         let world = self.world()?;
-        let must_wait_for_votes =
-            can_move_votes(&operations) && !world.is_pending(&Wait::for_votes());
-        let wait = Wait::for_operations(&operations, world.current_state()?);
-        self.last_wait = needs_wait.then(|| world.begin_wait(wait));
+        let must_wait_for_votes = can_move_votes(&operations) && !world.are_votes_changing();
+        let wait = world.begin_wait(Wait::for_operations(&operations, world.current_state()?));
 
         let command = match <[Operation; 1]>::try_from(operations) {
             Ok([operation]) => operation.into(),
             Err(operations) => Command::batch(operations),
         };
         let response = self.submit(command, from)?.map(drop);
+        self.last_wait = Some(match self.newest_state() {
+            Ok(state) => wait.committed(state),
+            Err(_) => wait,
+        });
         self.has_new_quorum_settings |= response.is_ok() && must_wait_for_votes;
         Ok(response)
     }

@@ -45,6 +45,7 @@ pub enum LabChange {
         cluster lab cut network NUMBER [of NODE | NODE NODE]\n       \
         cluster lab cut site SITE [SITE]\n       \
         cluster lab cut storage of NODE...\n       \
+        cluster lab cut device RESOURCE\n       \
         cluster lab cut witness")]
     Cut(FaultTarget),
     /// Restore a connection that was cut. Use `restore all` to restore every link and cable
@@ -52,6 +53,7 @@ pub enum LabChange {
         cluster lab restore network NUMBER [of NODE | NODE NODE]\n       \
         cluster lab restore site SITE [SITE]\n       \
         cluster lab restore storage of NODE...\n       \
+        cluster lab restore device RESOURCE\n       \
         cluster lab restore witness\n       \
         cluster lab restore all")]
     Restore(FaultTarget),

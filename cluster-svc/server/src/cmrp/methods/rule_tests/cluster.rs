@@ -204,6 +204,7 @@ impl TestCluster {
                 });
             }
             ("chain", [length]) => self.add_chain(length.parse().expect("a number")),
+            ("connect", [node]) => self.connect_to_second_network(self.node(node)),
             ("cut", links) => self.cut_second_network(links),
             _ => panic!("there is no situation {situation}{arguments:?}"),
         }
@@ -244,13 +245,15 @@ impl TestCluster {
         }
     }
 
+    fn connect_to_second_network(&self, node: NodeId) {
+        let addresses = vec![format!("127.0.0.{node}/16"), format!("127.1.0.{node}/16")];
+        self.fake.must_apply(NodeCommand::SetInterfaces { node, addresses });
+    }
+
     /// Adds `Cluster Network 2`, on which these pairs of nodes, such as `n1 n2`, cannot reach each
     /// other.
     fn cut_second_network(&self, links: &[&str]) {
-        for number in 1..=3 {
-            let addresses = vec![format!("127.0.0.{number}/16"), format!("127.1.0.{number}/16")];
-            self.fake.must_apply(NodeCommand::SetInterfaces { node: NodeId(number), addresses });
-        }
+        (1..=3).for_each(|number| self.connect_to_second_network(NodeId(number)));
         let Object::Network(network) = self.find("Cluster Network 2") else {
             panic!("it is not a network")
         };
