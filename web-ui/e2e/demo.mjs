@@ -381,8 +381,8 @@ await steps.step(
     await button('Apply').click();
     await expect('stage', /20 ms delay, 2\.5% loss Link/);
     await savePicture(page, 'demo-packet-loss');
-    await repair('End the packet loss');
-    await expect('stage', /20 ms delay Link/);
+    await repair('End the delay and the loss');
+    await expect('stage', /^(?!.*ms delay).*Link/);
 
     await choose('site-Leeds', 'Kill site Leeds');
     await expect('stage', /Link Leeds No power .*n3 (Down|Not responding)/);

@@ -106,7 +106,6 @@ const CASES: Case[] = [
     actions.setLinkQuality('A', 'B', { latencyMs: 40, jitterMs: 0, lossPercent: 0.5 }),
     'cluster lab link A B latency 40ms loss 0.5%',
   ],
-  [actions.restoreNetwork(), 'cluster lab restore all'],
   [actions.restoreWitness(), 'cluster lab restore witness'],
   [actions.setQuorum('NodeMajority'), 'cluster quorum set --node-majority'],
   [actions.setQuorum('DiskOnly', 'Disk 1'), "cluster quorum set --disk-only 'Disk 1'"],

@@ -45,6 +45,7 @@ export const historyWith = (fields: Partial<History>): History => ({
   Quorum: [],
   Witness: [],
   Cuts: [],
+  Faults: [],
   Incidents: [],
   Headlines: [],
   NotAnswering: [],

@@ -12,6 +12,7 @@ import {
 import { concurrentSteps, outageAt, spanAt, type Incident } from '../src/timeline/history';
 import { nodeShapes, quorumShapes, roleShapes } from '../src/timeline/lane-layout';
 import { placeMarks } from '../src/timeline/mark-layout';
+import { roleChanges } from '../src/timeline/role-changes';
 import { buildAxis, busyPeriods } from '../src/timeline/time-axis';
 import { END, historyWith, roleLane } from './history-fixtures';
 
@@ -214,4 +215,31 @@ test('an incident is shown with what earlier ones did until the next begins', ()
   const shown = (each: Incident) =>
     concurrentSteps([first, second, third], each).map((step) => `${step.At} of ${step.Incident}`);
   expect([first, second, third].map(shown)).toEqual([[], ['25 of 1'], ['40 of 2', '45 of 1']]);
+});
+
+test("a role's events include its stop, its start and its restart, each with its cause", () => {
+  const lane = roleLane('Web', [
+    [0, 'Online', 'n1'],
+    [1000, 'Offline', 'n1'],
+    [2000, 'Starting', 'n1'],
+    [2100, 'Online', 'n1'],
+    [3000, 'Unavailable', 'n1'],
+    [3050, 'Unavailable', 'n2'],
+    [3100, 'Online', 'n2'],
+  ]);
+  const incident = (Title: string, From: number, To: number, role = 'Web') =>
+    ({ Title, From, To, Roles: [role] }) as Incident;
+  const Incidents = [
+    incident('Web was taken offline', 990, 1000),
+    incident('n1 was killed', 3000, 3100),
+    incident('Job failed', 3050, 3200, 'Other'),
+  ];
+
+  const changes = roleChanges(historyWith({ Roles: [lane], Incidents }), 'web');
+  expect(changes.map(({ at, text, cause }) => [at, text, cause])).toEqual([
+    [1000, 'It went offline.', 'Web was taken offline'],
+    [2100, 'It came online on n1.', undefined],
+    [3000, 'It became unavailable.', 'n1 was killed'],
+    [3100, 'It came online on n2.', 'n1 was killed'],
+  ]);
 });

@@ -194,7 +194,7 @@ export const resumeNode = (
   );
 
 /** How long the start of a node may take, in milliseconds: joining waits for a quorum. */
-const START_TIMEOUT_MS = 80_000;
+export const START_TIMEOUT_MS = 80_000;
 
 export const clearQuarantine = (node: string): Action =>
   withTimeout(
@@ -374,9 +374,6 @@ export function setLinkQuality(
   const hint = `Set the delay and the packet loss between ${site} and ${other}`;
   return command('Apply', hint, ['lab link', site, other, ...values]);
 }
-
-export const restoreNetwork = (): Action =>
-  command('Restore all', 'Restore every link and cable', ['lab restore all']);
 
 export const cutWitness = (): Action =>
   command('Cut witness', 'Disconnect all nodes from the witness', ['lab cut witness']);

@@ -13,12 +13,12 @@
   import type { Headline } from '../timeline/history';
   import { replayIncident } from '../timeline/incident-replay';
   import ActionButton from '../ui/ActionButton.svelte';
-  import { formatList, formatTime } from '../ui/format';
+  import { formatTime } from '../ui/format';
   import Icon from '../ui/Icon.svelte';
   import { describeDamage, isVerifiedAfterOutage } from './client-results';
   import { labClient } from './lab-client.svelte';
   import { currentRepairs } from './repairs';
-  import { faultyResources, resetLab } from './reset';
+  import { resetLab } from './reset';
 
   /** Further repairs are in the menus of their objects. */
   const MAX_OTHER_REPAIRS = 2;
@@ -27,7 +27,6 @@
   const client = $derived(
     sim.isActive || timeline.isPast || labClient.isStale ? null : labClient.results,
   );
-  const faulty = $derived(faultyResources());
 
   const unknownHeadline = (Title: string, Text: string): Headline => ({
     From: 0,
@@ -38,7 +37,7 @@
 
   /**
    * Facts that only the page knows override the history's headline: a cluster that does not
-   * respond, damage found by the client, and injected faults.
+   * respond, and damage found by the client.
    */
   const headline = $derived.by((): Headline | undefined => {
     // A lab still serves its history while the nodes are too slow to answer.
@@ -58,12 +57,6 @@
 
     const damage = client === null ? null : describeDamage(client);
     const fromHistory = timeline.headline;
-    if (damage === null && fromHistory?.Severity === 'Healthy' && faulty.length > 0)
-      return {
-        ...fromHistory,
-        Severity: 'Warning',
-        Title: `A fault is injected into ${formatList(faulty, 'resources')}.`,
-      };
     if (damage === null || fromHistory === undefined) return fromHistory;
 
     // The damage becomes the title. If the history reports a problem, its title starts the text.
@@ -90,7 +83,7 @@
   const isRewound = $derived(cluster.rewoundTo !== null && !sim.isActive);
 
   const repairs = $derived(
-    timeline.isUnknown && cluster.lab === null ? [] : currentRepairs(timeline.history.Incidents),
+    timeline.isUnknown && cluster.lab === null ? [] : currentRepairs(timeline.faults),
   );
   /** The main button undoes the latest fault or, if there is none, kills the busiest node. */
   const mainAction = $derived.by(() => {
@@ -110,7 +103,8 @@
   );
 
   /** An injected fault is not part of the cluster's state, so its removal must be announced. */
-  const refreshForecasts = () => faulty.length > 0 && forecasts.invalidate();
+  const refreshForecasts = () =>
+    timeline.faults.some(({ Kind }) => Kind === 'Injected') && forecasts.invalidate();
 </script>
 
 <section class="head" data-testid="head" data-quorum={lacksQuorum ? 'lost' : 'kept'}>

@@ -1,23 +1,14 @@
 /** What the user may have broken in a lab, and the action that restores all of it. */
 import { resetRunningLab, type Action } from '../api/actions';
-import { forecasts } from '../sim/forecasts.svelte';
 import { sim } from '../sim/sim.svelte';
 import { cluster } from '../stores/cluster.svelte';
-import { timeline } from '../stores/timeline.svelte';
 import { roleStatus } from '../ui/status';
-
-export const pausedNodes = (): string[] =>
-  cluster.nodes.filter((node) => node.State === 'Paused').map((node) => node.Name);
 
 /** The roles that the cluster has stopped trying to restart. */
 export const failedRoles = (): string[] =>
   cluster.groups
     .filter((group) => group.State === 'Failed' && roleStatus(group).state === 'Failed')
     .map((group) => group.Name);
-
-/** The resources with an injected fault. */
-export const faultyResources = (): readonly string[] =>
-  sim.isActive || timeline.isPast ? [] : forecasts.faultyResources;
 
 export function resetLab(): Action {
   if (sim.isActive)

@@ -81,12 +81,6 @@ class ForecastStore {
   tolerance = $derived(
     this.#tolerance?.situation === this.#situation ? this.#tolerance.result : null,
   );
-  /** The resources that had an injected fault when the cluster was last copied. */
-  faultyResources = $derived(
-    Object.entries(this.#latestCopy?.Conditions?.Resources ?? {})
-      .filter(([, { Faults }]) => Faults?.length)
-      .map(([name]) => name),
-  );
 
   /** Requests a new copy of the cluster, after a change that no snapshot shows. */
   invalidate(): void {

@@ -27,6 +27,7 @@ const EMPTY: History = {
   Quorum: [],
   Witness: [],
   Cuts: [],
+  Faults: [],
   Incidents: [],
   Headlines: [],
   NotAnswering: [],
@@ -85,6 +86,8 @@ export class HistoryView {
   isUnknown = $derived(this.source.isOutdated && this.at > this.history.To);
 
   headline = $derived(spanAt(this.history.Headlines, this.at));
+  /** Oldest first. */
+  faults = $derived(spanAt(this.history.Faults, this.at)?.InForce ?? []);
   quorum = $derived(spanAt(this.history.Quorum, this.at));
   witness = $derived(spanAt(this.history.Witness, this.at));
   /** A live cluster without quorum has no colours. */

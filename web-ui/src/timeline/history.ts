@@ -19,6 +19,7 @@ export type QuorumStatus = Schemas['QuorumStatus'];
 export type WitnessStatus = Schemas['WitnessStatus'];
 export type Incident = Schemas['Incident'];
 export type IncidentKind = Schemas['IncidentKind'];
+export type FaultInForce = Schemas['FaultInForce'];
 export type Headline = Schemas['Headline'];
 export type TextPart = Schemas['TextPart'];
 

@@ -2,17 +2,35 @@
 <script lang="ts">
   import type { ObjectKind } from '../../api/types';
   import { cluster } from '../../stores/cluster.svelte';
+  import { timeline } from '../../stores/timeline.svelte';
   import { isAbout, plainText } from '../../timeline/event-history';
+  import { roleChanges } from '../../timeline/role-changes';
   import { formatTime, levelTone } from '../../ui/format';
 
   let { kind, name }: { kind: ObjectKind; name: string } = $props();
 
   const MAX_SHOWN = 12;
 
-  const entries = $derived(
+  const notices = $derived(
     cluster.entries
       .filter((entry) => entry.Level !== 'Debug' && isAbout(entry, { Kind: kind, Name: name }))
-      .slice(0, MAX_SHOWN),
+      .slice(0, MAX_SHOWN)
+      .map((entry) => ({ ...entry, text: plainText(entry) })),
+  );
+  const changes = $derived(
+    (kind === 'Group' ? roleChanges(timeline.history, name) : [])
+      .filter(({ at }) => at <= timeline.at)
+      .map(({ at, text, isBad, cause }, index) => ({
+        key: `change ${index}`,
+        at,
+        text,
+        Level: isBad ? ('Warning' as const) : ('Information' as const),
+        EventId: null,
+        Why: cause === undefined ? [] : [cause],
+      })),
+  );
+  const entries = $derived(
+    [...changes.toReversed(), ...notices].sort((a, b) => b.at - a.at).slice(0, MAX_SHOWN),
   );
 
   $effect(() => cluster.followAllNodes());
@@ -27,7 +45,7 @@
         <div>
           <p>
             {#if entry.EventId !== null}<strong>{entry.EventId}</strong>{/if}
-            {plainText(entry)}
+            {entry.text}
           </p>
           {#each entry.Why as reason, i (i)}<p class="why">{reason}</p>{/each}
         </div>
