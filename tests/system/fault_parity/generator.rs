@@ -19,6 +19,10 @@ pub(super) const CLUSTER_FILE: &str = "cluster.toml";
 const ROLES: [&str; 3] = ["Db", "Web", "Jobs"];
 /// The weight of a command that a user rarely runs. The others are multiples of it.
 const RARE: u64 = 1;
+/// How often an application's IsAlive is called.
+pub(super) const CHECK_INTERVAL_MS: u64 = 1000;
+/// How long one of its calls may hang.
+const HANG_MS: u64 = 6000;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Timing {
@@ -35,6 +39,10 @@ pub(super) struct Generator {
     repairs: Vec<String>,
     /// The resource that has a fault in an entry point.
     faulty_resource: Option<String>,
+    /// The role that is about to fail for a reason of its own.
+    bystander: Option<&'static str>,
+    /// The witness is full, or has been.
+    pub(super) has_filled_witness: bool,
 }
 
 /// What the choice of commands needs to know about the cluster file.
@@ -72,7 +80,15 @@ impl Generator {
         runner.record_history();
         // The history must begin before the first command.
         runner.advance(Moment::After(Millis(1))).expect("no invariant is violated");
-        Generator { rng, design, runner, repairs: Vec::new(), faulty_resource: None }
+        Generator {
+            rng,
+            design,
+            runner,
+            repairs: Vec::new(),
+            faulty_resource: None,
+            bystander: None,
+            has_filled_witness: false,
+        }
     }
 
     pub(super) fn design(&self) -> &Design {
@@ -90,6 +106,66 @@ impl Generator {
 
     pub(super) fn let_time_pass(&mut self, span: Millis) {
         self.runner.advance(Moment::After(span)).expect("no invariant is violated");
+    }
+
+    /// Sometimes prepares trouble that a lab cannot impose, or cannot time: it fills the witness, or
+    /// lets a role fail during the next command. Returns the lines that it has run.
+    pub(super) fn disturb(&mut self) -> Vec<String> {
+        let world = self.runner.world_ref().expect("the scenario has begun");
+        let Some(state) = world.quorate_state() else { return Vec::new() };
+        // Other roles may depend on the first.
+        let role = pick(&mut self.rng, &self.design.roles[1..]);
+        let is_online =
+            state.group_state(state.find_group(role).expect("a role").id) == GroupState::Online;
+
+        let mut lines = Vec::new();
+        if is_online && self.faulty_resource.is_none() && self.rng.chance_permille(120) {
+            self.bystander = Some(role);
+            lines = vec![format!("{role}App fails online"), format!("{role}App fails IsAlive")];
+        } else if let Some(witness) = &state.quorum.witness
+            && state.up_nodes().len() == state.nodes.len()
+            && self.rng.chance_permille(150)
+        {
+            self.has_filled_witness = true;
+            let is_full = world.devices().values().any(|device| device.is_full);
+            let change = if is_full { "has space" } else { "is full" };
+            let node = state.node_name(*state.up_nodes().first().expect("it has quorum"));
+            let device = format!("device {:?} {change}", state.resource_name(witness.resource));
+            lines = vec![device, format!("write at {node}"), "until settled within 1h".to_owned()];
+        }
+        self.run_lines(&lines);
+        lines
+    }
+
+    /// The role that is failing by itself, unless `line` may start it or move it.
+    pub(super) fn bystander_of(&self, line: &str, before: &ClusterState) -> Option<&'static str> {
+        let role = self.bystander?;
+        let owner = before.node_name(before.find_group(role)?.owner);
+        let is_request =
+            line.starts_with("cluster node drain") || line.starts_with("cluster group");
+        (is_request && !line.contains(role) && !line.contains(&owner)).then_some(role)
+    }
+
+    /// Awaits the failures that are no consequence of `line`, so that `--wait` has not awaited them.
+    /// Returns the lines that it has run, if there are any such failures.
+    pub(super) fn await_failures(&mut self, line: &str) -> Vec<String> {
+        let bystander = self.bystander.take();
+        if bystander.is_none() && !line.contains(" IsAlive fail ") {
+            return Vec::new();
+        }
+
+        let mut lines = vec![format!("wait {}ms", 2 * CHECK_INTERVAL_MS)];
+        lines.extend(bystander.map(|role| format!("{role}App works")));
+        lines.extend(self.world().quorate_state().map(|_| "until settled within 1h".to_owned()));
+        self.run_lines(&lines);
+        lines
+    }
+
+    fn run_lines(&mut self, lines: &[String]) {
+        let parse = |line: &String| parse_steps(line, self.runner.names()).expect("a valid line");
+        let steps = lines.iter().flat_map(parse).collect();
+        let failures = run_script(&Script { steps, ..Script::default() }, &mut self.runner);
+        assert_eq!(failures, [], "{lines:?}");
     }
 
     /// Chooses a command that the cluster accepts, and runs it with `--wait SECONDS`. Returns its
@@ -135,6 +211,11 @@ impl Generator {
             offer_changes(&mut choices, &mut self.rng, &self.design, state);
             offer_faults(&mut choices, &mut self.rng, &self.design, world, self.repairs.len());
             match &self.faulty_resource {
+                _ if self.bystander.is_some() => {
+                    let drains =
+                        choices.0.iter_mut().filter(|c| c.command.starts_with("node drain"));
+                    drains.for_each(|drain| drain.weight *= 10);
+                }
                 Some(resource) => choices.add(3, format!("resource fault {resource} --clear")),
                 None => offer_entry_point_fault(&mut choices, &mut self.rng, &self.design, state),
             }
@@ -314,7 +395,7 @@ fn offer_faults(choices: &mut Choices, rng: &mut Rng, design: &Design, world: &W
     }
 }
 
-/// A fault that shows only when the entry point is called for a later command.
+/// A fault that shows when the entry point is called for a later command, or at the next health check.
 fn offer_entry_point_fault(
     choices: &mut Choices,
     rng: &mut Rng,
@@ -327,10 +408,18 @@ fn offer_entry_point_fault(
         "Online fail 5",
         "Online fail 5 --once",
         "Online delay 1s",
+        "Online hang --once",
         "Offline fail 5",
+        "Offline hang --once",
         "Terminate delay 1s",
     ];
     choices.add(6, format!("resource fault {role}App {} --node {node}", pick(rng, &faults)));
+
+    let group = state.find_group(role).expect("no role is deleted");
+    if state.group_state(group.id) == GroupState::Online {
+        let owner = state.node_name(group.owner);
+        choices.add(3, format!("resource fault {role}App IsAlive fail 5 --once --node {owner}"));
+    }
 }
 
 /// Writes the cluster file of this seed and its scripts into `folder`. The versions of a file differ
@@ -484,13 +573,14 @@ fn describe_application(rng: &mut Rng, folder: &Path, role: &str, providers: &st
     if !providers.is_empty() {
         text += &format!("depends_on = {providers:?}\n");
     }
+    let mut properties = format!(
+        "IsAlivePollInterval = {CHECK_INTERVAL_MS}, PendingTimeout = {HANG_MS}, DeadlockTimeout = {HANG_MS}"
+    );
     if rng.chance_permille(400) {
         let (threshold, delay_ms) = (pick(rng, &[0, 1, 2]), pick(rng, &[0, 500, 1500]));
-        text += &format!(
-            "properties = {{ RestartThreshold = {threshold}, RestartDelay = {delay_ms} }}\n"
-        );
+        properties += &format!(", RestartThreshold = {threshold}, RestartDelay = {delay_ms}");
     }
-    text
+    text + &format!("properties = {{ {properties} }}\n")
 }
 
 fn describe_resource(name: &str, type_name: &str, parameters: &str) -> String {

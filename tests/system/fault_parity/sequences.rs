@@ -14,6 +14,8 @@
 //! scenario keeps the command.
 //!
 //! The first and the third check also run in the simulator alone, where a sequence takes milliseconds.
+//! There the witness may also be full, and an unrelated role may fail during a command, which must
+//! not fail because of that.
 
 use std::collections::BTreeSet;
 use std::process::Command;
@@ -30,7 +32,9 @@ use wolfden_tests::lab::{Lab, run_cli};
 use wolfden_tests::test_dir::TestDir;
 use wolfden_view::rfc3339;
 
-use super::generator::{CLUSTER_FILE, Design, Generator, Timing, equivalent_file};
+use super::generator::{
+    CHECK_INTERVAL_MS, CLUSTER_FILE, Design, Generator, Timing, equivalent_file,
+};
 use super::{displays, forecasts};
 
 const COMMANDS: usize = 12;
@@ -98,7 +102,9 @@ fn compare_sequence(seed: u64) -> Result<(), String> {
     let watch_ms = if generator.design().has_sites { 4000 } else { 2000 };
     let mut lines = Vec::new();
     for _ in 0..COMMANDS {
-        lines.push(generator.run_next(WAIT_S).0);
+        let (line, _) = generator.run_next(WAIT_S);
+        let aftermath = generator.await_failures(&line);
+        lines.push((line, aftermath));
         generator.let_time_pass(Millis(watch_ms));
     }
     let design = generator.design();
@@ -113,7 +119,7 @@ fn compare_sequence(seed: u64) -> Result<(), String> {
     let mut failed_in_lab = BTreeSet::new();
     let mut turns_of_apply = [true, false].into_iter().cycle();
     let file = test_dir.path().join("change.toml").display().to_string();
-    for line in lines {
+    for (line, aftermath) in lines {
         let mut words: Vec<&str> =
             line.split(' ').skip(1).map(|word| word.trim_matches('\'')).collect();
         // The last two words are `--wait SECONDS`.
@@ -125,10 +131,13 @@ fn compare_sequence(seed: u64) -> Result<(), String> {
             words.splice(command, ["apply", &file]);
             scenario.push(format!("# In the lab, `cluster apply` with: {text}"));
         }
-        let forecast = ask_what_if(&test_dir, &lab, &line);
+        let forecast = aftermath.is_empty().then(|| ask_what_if(&test_dir, &lab, &line)).flatten();
         let began = fetch_history(&lab).to;
         println!("seed {seed}, {}: {line}", rfc3339(Time(began)));
         let output = run_cli(&test_dir, &[&["--cluster", lab.url()], &words[..]].concat());
+        if !aftermath.is_empty() {
+            await_failed_check(&lab, began);
+        }
         let facts = observe(&lab, design);
 
         scenario.push(line);
@@ -138,6 +147,7 @@ fn compare_sequence(seed: u64) -> Result<(), String> {
             let error = String::from_utf8_lossy(&output.stderr).replace('\n', " ");
             scenario.push(format!("# In the lab: {}", error.trim()));
         }
+        scenario.extend(aftermath);
         scenario.extend(facts.expected.iter().map(|fact| format!("expect {fact}")));
         scenario.push(format!("wait {watch_ms}ms"));
 
@@ -188,6 +198,17 @@ fn compare_sequence(seed: u64) -> Result<(), String> {
     problems
         .extend(failed_in_lab.iter().map(|number| format!("line {number}: fails only in the lab")));
     if problems.is_empty() { Ok(()) } else { Err(report(seed, design, &problems, &scenario)) }
+}
+
+/// Waits until a health check has failed after `began`, and the cluster has dealt with that.
+fn await_failed_check(lab: &Lab, began: u64) {
+    let has_failed = || {
+        let causes = fetch_history(lab).incidents.into_iter().flat_map(|incident| incident.steps);
+        causes.filter(|step| step.at >= began).any(|step| step.text.to_string().contains("failed"))
+    };
+    let limit = Duration::from_millis(CHECK_INTERVAL_MS) + Duration::from_secs(WAIT_S.into());
+    let is_over = || (has_failed() && is_at_rest(lab) == Some(true)).then_some(());
+    wait_for(limit, is_over).expect("the injected fault fails the next check");
 }
 
 /// `None` unless the cluster is at rest, because a forecast first lets changes in progress finish.
@@ -288,12 +309,17 @@ fn check_simulated_sequences(timing: Timing) {
         let mut scenario = vec![format!("setup {CLUSTER_FILE}"), "begin".to_owned()];
 
         for _ in 0..COMMANDS {
+            scenario.extend(generator.disturb());
+            let state = generator.world().newest_state().cloned();
             let next_restart = time_to_restart(generator.world());
             let began = generator.world().now();
             // A forecast first lets changes in progress finish.
             let copy =
                 generator.world().conditions().filter(|(_, conditions)| conditions.is_at_rest);
             let (line, failure) = generator.run_next(DEFAULT_WAIT_S);
+            let bystander = state.and_then(|state| generator.bystander_of(&line, &state));
+            let blame =
+                failure.clone().filter(|text| bystander.is_some_and(|role| text.contains(role)));
             let timeout = failure.filter(|text| text.contains("timed out"));
             if timeout.is_some() && may_run_out(&line, generator.world()) {
                 break;
@@ -302,6 +328,10 @@ fn check_simulated_sequences(timing: Timing) {
             let duration = generator.world().now().since(began);
             let has_restarted = next_restart.is_some_and(|delay| delay <= duration);
             scenario.push(line.clone());
+            let aftermath = generator.await_failures(&line);
+            // A copy knows neither when a failed witness is tried again, nor the next health check.
+            let copy = copy.filter(|_| aftermath.is_empty() && !generator.has_filled_witness);
+            scenario.extend(aftermath);
 
             let before = observe_simulation(generator.world());
             let watch = time_to_watch(generator.world());
@@ -316,7 +346,7 @@ fn check_simulated_sequences(timing: Timing) {
                 check_simulated_forecast(&copy, line, &generator)
             });
 
-            if let Some(problem) = timeout.or(change).or(wrong_forecast) {
+            if let Some(problem) = timeout.or(blame).or(change).or(wrong_forecast) {
                 reports.push(report(seed, generator.design(), &[problem], &scenario));
                 break;
             }
@@ -360,6 +390,8 @@ fn may_run_out(line: &str, world: &World) -> bool {
         // Enough votes do not make a quorum if the node with the witness has an old database.
         None => {
             line.contains(" start ")
+                // Nodes that need a full witness keep their grace, and try to host it for ever.
+                || world.devices().values().any(|device| device.is_full)
                 || world
                     .machines()
                     .values()
