@@ -274,24 +274,30 @@ impl FakeBackend {
     }
 
     fn apply(&self, command: impl Into<Command>) -> Result<CommandOutput, Refusal> {
-        self.mutate(|inner| inner.cluster.apply(command))
+        self.mutate(|inner| {
+            let result = inner.cluster.apply(command);
+            // The fixture has no leader that would give an even number of voters a further one.
+            let state = &inner.cluster.state;
+            let voters = &state.quorum.voters.voters;
+            if voters.len().is_multiple_of(2)
+                && inner.status.votes.decision == Some(VoteDecision::Unnecessary)
+                && let Some(node) = state.nodes.values().find(|node| !voters.contains(&node.voter))
+            {
+                let decision = Some(VoteDecision::Due(VoterChange::Promote(node.voter)));
+                inner.status.votes = VoteStatus { changed_at: state.applied, decision };
+            }
+            result
+        })
     }
 }
 
 impl Backend for FakeBackend {
     fn snapshot(&self) -> BoxFuture<'_, Result<NodeSnapshot, NodeStoppedError>> {
         let inner = self.lock();
-        let mut status = inner.status.clone();
-        // The fixture has no leader that would give an even number of voters a further one.
-        let state = &inner.cluster.state;
-        let voters = &state.quorum.voters.voters;
-        if voters.len().is_multiple_of(2)
-            && let Some(node) = state.nodes.values().find(|node| !voters.contains(&node.voter))
-        {
-            let decision = Some(VoteDecision::Due(VoterChange::Promote(node.voter)));
-            status.votes = VoteStatus { changed_at: state.applied, decision };
-        }
-        let snapshot = NodeSnapshot { state: Arc::new(inner.cluster.state.clone()), status };
+        let snapshot = NodeSnapshot {
+            state: Arc::new(inner.cluster.state.clone()),
+            status: inner.status.clone(),
+        };
         Box::pin(async { Ok(snapshot) })
     }
 
