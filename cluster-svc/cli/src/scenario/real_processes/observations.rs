@@ -56,13 +56,14 @@ impl ScenarioCluster {
 
     /// The longest time for which a resource of this role, or of any, has run on several nodes.
     pub(super) async fn split_brain_length(&self, role: Option<&str>) -> Result<Option<Millis>> {
-        Ok(self.find_ran_twice(role).await?.map(|found| found.length))
+        Ok(self.find_ran_twice(role, |_, _| true).await?.map(|found| found.length))
     }
 
     /// Only a forced quorum excuses a resource that has run on several nodes.
     pub(super) async fn check_single_hosts(&self) -> Result<()> {
         if !self.is_forced
-            && let Some(RanTwice { resource, nodes, .. }) = self.find_ran_twice(None).await?
+            && let Some(RanTwice { resource, nodes, .. }) =
+                self.find_ran_twice(None, is_certain).await?
         {
             bail!(
                 "the invariant one_host was violated: '{resource}' ran on {}",
@@ -85,21 +86,57 @@ impl ScenarioCluster {
         Ok(wolfden_lab::cut_between_programs(lab, role.as_deref(), 0).await?)
     }
 
-    async fn find_ran_twice(&self, role: Option<&str>) -> Result<Option<RanTwice>> {
+    /// `counts` gets a span in which a resource has several hosts, and the spans before it.
+    async fn find_ran_twice(
+        &self,
+        role: Option<&str>,
+        counts: fn(&RoleSpan, &[RoleSpan]) -> bool,
+    ) -> Result<Option<RanTwice>> {
         let lab = self.client.lab()?;
         let mut roles = lab.history().await?.roles;
         roles.retain(|lane| role.map_or(!lane.is_system, |name| lane.name == name));
 
         let mut found = Vec::new();
         for role in roles {
-            for mut lane in lab.resource_lanes(&role.name).await? {
-                lane.spans.retain(|span| !span.also_on.is_empty());
-                let Some(first) = lane.spans.first() else { continue };
+            for lane in lab.resource_lanes(&role.name).await? {
+                let spans = lane.spans.iter().enumerate().filter_map(|(index, span)| {
+                    (!span.also_on.is_empty() && counts(span, &lane.spans[..index])).then_some(span)
+                });
+                let Some(first) = spans.clone().next() else { continue };
                 let nodes = first.node.iter().chain(&first.also_on).cloned().collect();
-                let length = Millis(lane.spans.iter().map(|span| span.to - span.from).sum());
+                let length = Millis(spans.map(|span| span.to - span.from).sum());
                 found.push(RanTwice { resource: lane.name, nodes, length });
             }
         }
         Ok(found.into_iter().max_by_key(|item| item.length))
+    }
+}
+
+/// Whether a resource has certainly run on several nodes during `span`. It may not have if its former
+/// host was already stopping it: a node reports what its watchdog has killed only after it has searched
+/// for all descendants, and on a busy computer the next host has started the resource by then.
+fn is_certain(span: &RoleSpan, earlier: &[RoleSpan]) -> bool {
+    let alone = earlier.iter().rfind(|span| span.also_on.is_empty());
+    let stopping = alone.filter(|span| span.state == RoleStatus::Stopping);
+    stopping.is_none_or(|stopping| stopping.node.as_slice() != span.also_on)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn late_report_of_a_stop_is_no_second_host() {
+        let span = |state, node: &str, also_on: &[&str]| RoleSpan {
+            from: 0,
+            to: 1,
+            state,
+            node: Some(node.to_owned()),
+            also_on: also_on.iter().map(|node| (*node).to_owned()).collect(),
+        };
+        let both = span(RoleStatus::Online, "n2", &["n3"]);
+        assert!(!is_certain(&both, &[span(RoleStatus::Stopping, "n3", &[])]));
+        assert!(is_certain(&both, &[span(RoleStatus::Online, "n3", &[])]));
+        assert!(is_certain(&both, &[span(RoleStatus::Stopping, "n1", &[])]));
     }
 }
