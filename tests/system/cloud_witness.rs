@@ -329,3 +329,31 @@ fn cluster_votes_in_azurite_over_tls_and_shows_the_key_nowhere() {
     );
     assert_eq!(files_with(&test_dir.lab_dir(), &server.key), Vec::<PathBuf>::new());
 }
+
+#[test]
+fn remote_endpoint_is_reached_through_the_proxy() {
+    let test_dir = TestDir::new();
+    let proxy = std::net::TcpListener::bind("127.0.0.1:0").expect("a free port");
+    let mut up = Command::new(artifacts::cluster());
+    up.args(["up", "--nodes", "1", "--port", "0", "--dir"]).arg(test_dir.lab_dir());
+    up.env("HTTPS_PROXY", format!("http://{}", proxy.local_addr().expect("it is bound")));
+    up.env_remove("NO_PROXY").env_remove("no_proxy");
+    let lab = Lab::start(&test_dir, up);
+    lab.wait_for_nodes(&["n1"], "Up");
+
+    let (sender, requests) = std::sync::mpsc::channel();
+    std::thread::spawn(move || {
+        let first_line = |client| BufReader::new(client).lines().next()?.ok();
+        proxy.incoming().flatten().filter_map(first_line).try_for_each(|line| sender.send(line))
+    });
+    let key = test_dir.path().join("key");
+    fs::write(&key, AccountKey::generate_text()).expect("written");
+    let witness = ["quorum", "set", "--cloud-witness", "--account-name", ACCOUNT];
+    let key = key.display().to_string();
+    let options = ["--endpoint", "storage.invalid", "--access-key-file", &key];
+    let output = run_cli(&test_dir, &[&witness[..], &options].concat());
+
+    let request = requests.try_recv().unwrap_or_else(|_| panic!("{}", combined_output(&output)));
+    assert_eq!(request, "CONNECT shop.blob.storage.invalid:443 HTTP/1.1");
+    lab.cut_power();
+}

@@ -2,14 +2,16 @@
 //! conditional writes and leases, authorized by Shared Key.
 //!
 //! Source: learn.microsoft.com/rest/api/storageservices (Create Container, Put Blob, Get Blob, Get
-//! Blob Properties, Lease Blob). Every call blocks for at most [`REQUEST_TIMEOUT`] for each
-//! request, so it must not be made from a task. Nothing is retried: a write whose answer was lost
-//! may have happened, and the caller knows what that means.
+//! Blob Properties, Lease Blob). Every call blocks, so it must not be made from a task.
+//!
+//! Azure asks its clients to repeat a request after 500, 503 or a timeout ("Scalability and
+//! performance targets"). The earlier attempt may have taken effect, so a request is repeated only
+//! with the same conditions, and the break of a lease, which has none, is never repeated.
 
 pub mod shared_key;
 
 use std::sync::LazyLock;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use reqwest::header::{self, HeaderMap, HeaderValue};
 use reqwest::{Method, StatusCode, Url};
@@ -26,6 +28,9 @@ pub const LEASE_ID_HEADER: &str = "x-ms-lease-id";
 pub const ERROR_CODE_HEADER: &str = "x-ms-error-code";
 /// How long one request may take.
 pub const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
+/// The pause before a request is repeated. It doubles each time.
+const FIRST_PAUSE: Duration = Duration::from_millis(20);
+const LONGEST_PAUSE: Duration = Duration::from_secs(1);
 const PROTOCOL_VERSION: &str = "2021-08-06";
 /// Shorter than servers keep an idle connection, so that no request is sent on one that is being
 /// closed.
@@ -55,15 +60,45 @@ pub enum BlobError {
          the server is running"
     )]
     Unreachable { url: String, reason: String },
-    #[error(
-        "{url} refuses the account name or the access key, or the clocks differ by more than 15 \
-         minutes; set the key with `cluster quorum set --cloud-witness`"
-    )]
-    Denied { url: String },
+    #[error("{url} has not answered a request: {reason}")]
+    NoResponse { url: String, reason: String },
+    #[error("{url} returned {status} {code}; the server is busy or failing, so try again later")]
+    Busy { url: String, status: StatusCode, code: String },
+    #[error("{url} returned 403 {code}; {}", advice_for_denial(.code))]
+    Denied { url: String, code: String },
     #[error(
         "{url} returned {status} {code}; check that the server implements the Azure Blob protocol"
     )]
     Unexpected { url: String, status: StatusCode, code: String },
+}
+
+impl BlobError {
+    /// Whether the server may well answer the next request.
+    #[must_use]
+    pub fn is_outage(&self) -> bool {
+        self.is_worth_repeating() || matches!(self, BlobError::Unreachable { .. })
+    }
+
+    fn is_worth_repeating(&self) -> bool {
+        matches!(self, BlobError::NoResponse { .. } | BlobError::Busy { .. })
+    }
+}
+
+/// The codes are from "Common REST API error codes" and "Prevent Shared Key authorization".
+fn advice_for_denial(code: &str) -> &'static str {
+    match code {
+        "KeyBasedAuthenticationNotPermitted" => {
+            "allow access by key (Shared Key) in the configuration of the storage account"
+        }
+        "AuthorizationFailure" => {
+            "check that the firewall of the storage account admits every node"
+        }
+        "AccountIsDisabled" => "enable the storage account, or choose another",
+        _ => {
+            "the server refuses the account name or the access key, or the clocks differ by more \
+             than 15 minutes; set the key with `cluster quorum set --cloud-witness`"
+        }
+    }
 }
 
 /// A storage account and its key.
@@ -73,6 +108,8 @@ pub struct Account {
     key: AccountKey,
     /// The URL of the container.
     url: String,
+    /// A request is repeated until this long after its first attempt.
+    retry_time: Duration,
 }
 
 /// A blob as it was read.
@@ -88,6 +125,8 @@ struct Answer {
     /// The value of [`ERROR_CODE_HEADER`], or empty if there is none.
     code: String,
     blob: Blob,
+    /// An earlier attempt has failed, and may have taken effect.
+    is_repeated: bool,
 }
 
 impl Account {
@@ -129,7 +168,14 @@ impl Account {
             name: name.to_owned(),
             key: AccountKey::parse(key).ok_or(BlobError::Key)?,
             url,
+            retry_time: Duration::ZERO,
         })
+    }
+
+    /// Lets each request be repeated for this long after a temporary error.
+    #[must_use]
+    pub fn retrying_for(self, retry_time: Duration) -> Account {
+        Account { retry_time, ..self }
     }
 
     /// Creates the container unless it exists, which also shows that the key is right.
@@ -197,6 +243,13 @@ impl Account {
             self.create_container()?;
             answer = put()?;
         }
+        if answer.is_repeated && !answer.status.is_success() {
+            // The condition also fails if an earlier attempt has written the blob.
+            let headers = Vec::from_iter(lease.map(|lease| (LEASE_ID_HEADER, lease)));
+            answer = self.send(Method::GET, &format!("/{blob}"), &headers, Vec::new())?;
+            let is_ours = answer.blob.content == content;
+            return Ok(self.etag_unless_refused(answer)?.filter(|_| is_ours));
+        }
         self.etag_unless_refused(answer)
     }
 
@@ -216,14 +269,15 @@ impl Account {
         Ok(self.etag_unless_refused(answer)?.is_some())
     }
 
-    /// Ends the blob's lease at once, if it has one.
+    /// Ends the blob's lease at once, if it has one. This is not repeated, because a rival may have
+    /// taken the lease meanwhile.
     ///
     /// # Errors
-    /// [`BlobError`].
+    /// [`BlobError`]; the lease may have been broken.
     pub fn break_lease(&self, blob: &str) -> Result<(), BlobError> {
         let headers = [("x-ms-lease-action", "break"), ("x-ms-lease-break-period", "0")];
         let answer =
-            self.send(Method::PUT, &format!("/{blob}?comp=lease"), &headers, Vec::new())?;
+            self.send_once(Method::PUT, &format!("/{blob}?comp=lease"), &headers, Vec::new())?;
         self.etag_unless_refused(answer).map(drop)
     }
 
@@ -240,15 +294,40 @@ impl Account {
     fn unexpected(&self, answer: Answer) -> BlobError {
         let url = self.url.clone();
         let Answer { status, code, .. } = answer;
-        if status == StatusCode::FORBIDDEN {
-            BlobError::Denied { url }
-        } else {
-            BlobError::Unexpected { url, status, code }
+        match status {
+            StatusCode::FORBIDDEN => BlobError::Denied { url, code },
+            _ if status.is_server_error() => BlobError::Busy { url, status, code },
+            _ => BlobError::Unexpected { url, status, code },
+        }
+    }
+
+    /// Like [`Account::send_once`], but repeats the request after a temporary error.
+    #[expect(clippy::disallowed_methods, reason = "the server does not follow a lab's clock")]
+    fn send(
+        &self,
+        method: Method,
+        target: &str,
+        headers: &[(&'static str, &str)],
+        body: Vec<u8>,
+    ) -> Result<Answer, BlobError> {
+        let deadline = Instant::now() + self.retry_time;
+        let mut pause = FIRST_PAUSE;
+        loop {
+            match self.send_once(method.clone(), target, headers, body.clone()) {
+                Err(error) if error.is_worth_repeating() && Instant::now() + pause < deadline => {
+                    std::thread::sleep(pause);
+                    pause = LONGEST_PAUSE.min(2 * pause);
+                }
+                result => {
+                    let is_repeated = pause > FIRST_PAUSE;
+                    return result.map(|answer| Answer { is_repeated, ..answer });
+                }
+            }
         }
     }
 
     /// Signs and sends a request. `target` is appended to the URL of the container.
-    fn send(
+    fn send_once(
         &self,
         method: Method,
         target: &str,
@@ -258,6 +337,11 @@ impl Account {
         let no_answer = |reason: String| BlobError::Unreachable { url: self.url.clone(), reason };
         let (runtime, client) = HTTP.as_ref().map_err(|reason| no_answer(reason.clone()))?;
         let url = Url::parse(&format!("{}{target}", self.url)).map_err(|_| BlobError::Endpoint)?;
+
+        if url.scheme() == "https" {
+            // A mistake in the variable must not let the request bypass the proxy.
+            https_proxy().map_err(no_answer)?;
+        }
 
         let date = httpdate::fmt_http_date(shared_key::now());
         let value =
@@ -282,7 +366,8 @@ impl Account {
         map.insert(header::AUTHORIZATION, authorization);
 
         let request = client.request(method, url).headers(map).body(body);
-        runtime.block_on(receive(request)).map_err(no_answer)
+        let answer = runtime.block_on(receive(request, &self.url))?;
+        if answer.status.is_server_error() { Err(self.unexpected(answer)) } else { Ok(answer) }
     }
 }
 
@@ -293,8 +378,15 @@ pub fn is_account_name(name: &str) -> bool {
         && name.bytes().all(|byte| byte.is_ascii_lowercase() || byte.is_ascii_digit())
 }
 
-async fn receive(request: reqwest::RequestBuilder) -> Result<Answer, String> {
-    let mut response = request.send().await.map_err(|error| root_cause(&error))?;
+async fn receive(request: reqwest::RequestBuilder, url: &str) -> Result<Answer, BlobError> {
+    let failure = |error: reqwest::Error| {
+        let (url, reason) = (url.to_owned(), root_cause(&error));
+        match error.is_connect() && !error.is_timeout() {
+            true => BlobError::Unreachable { url, reason },
+            false => BlobError::NoResponse { url, reason },
+        }
+    };
+    let mut response = request.send().await.map_err(failure)?;
     let text = |name: &str| {
         response.headers().get(name).and_then(|value| value.to_str().ok()).unwrap_or("").to_owned()
     };
@@ -302,13 +394,14 @@ async fn receive(request: reqwest::RequestBuilder) -> Result<Answer, String> {
     let etag = text("etag");
     let mut content = Vec::new();
 
-    while let Some(chunk) = response.chunk().await.map_err(|error| root_cause(&error))? {
+    while let Some(chunk) = response.chunk().await.map_err(failure)? {
         content.extend_from_slice(&chunk);
         if content.len() > MAX_BLOB_BYTES {
-            return Err(format!("it sends more than {MAX_BLOB_BYTES} bytes"));
+            let reason = format!("it sends more than {MAX_BLOB_BYTES} bytes");
+            return Err(BlobError::Unreachable { url: url.to_owned(), reason });
         }
     }
-    Ok(Answer { status: response.status(), code, blob: Blob { etag, content } })
+    Ok(Answer { status: response.status(), code, blob: Blob { etag, content }, is_repeated: false })
 }
 
 fn root_cause(error: &(dyn std::error::Error + 'static)) -> String {
@@ -335,11 +428,28 @@ static HTTP: LazyLock<Result<(tokio::runtime::Handle, reqwest::Client), String>>
             .redirect(reqwest::redirect::Policy::none())
             .timeout(REQUEST_TIMEOUT)
             .pool_idle_timeout(POOL_IDLE_TIMEOUT);
+        let builder = https_proxy()
+            .unwrap_or_default()
+            .into_iter()
+            .fold(builder, reqwest::ClientBuilder::proxy);
         let builder = system_authorities()
             .into_iter()
             .fold(builder, reqwest::ClientBuilder::add_root_certificate);
         Ok((handle, builder.build().map_err(|error| root_cause(&error))?))
     });
+
+/// The proxy that `HTTPS_PROXY` names, for all hosts but this computer and those in `NO_PROXY`.
+fn https_proxy() -> Result<Option<reqwest::Proxy>, String> {
+    let variable = |name: &str| {
+        let value = std::env::var(name).or_else(|_| std::env::var(name.to_lowercase()));
+        value.ok().filter(|value| !value.is_empty())
+    };
+    let Some(url) = variable("HTTPS_PROXY") else { return Ok(None) };
+    let direct = format!("localhost,127.0.0.0/8,::1,{}", variable("NO_PROXY").unwrap_or_default());
+    // The value may contain a password.
+    let proxy = reqwest::Proxy::https(url).map_err(|_| "HTTPS_PROXY is not a URL")?;
+    Ok(Some(proxy.no_proxy(reqwest::NoProxy::from_string(&direct))))
+}
 
 fn system_authorities() -> Vec<reqwest::Certificate> {
     let mut files = std::env::var_os("SSL_CERT_FILE")

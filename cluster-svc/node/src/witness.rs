@@ -97,17 +97,23 @@ impl WitnessConfig {
     }
 
     /// Carries out a request of the Cloud Witness type ([`clusres::storage::cloud_reservation`]),
-    /// and returns the answer.
+    /// and returns the answer. `on_outage` is told if the server is unavailable.
     pub(super) fn access_reservation(
         &self,
         settings: &CloudSettings,
         request: &[u8],
+        on_outage: impl FnOnce(String),
     ) -> Result<Vec<u8>, Refusal> {
         let malformed =
             |error: serde_json::Error| Refusal::new(win32::ERROR_INVALID_DATA, error.to_string());
         let request = serde_json::from_slice(request).map_err(malformed)?;
         let answer =
             self.cloud_device(settings).and_then(|device| device.access_reservation(request));
+        if let Err(DeviceError::Blob(error)) = &answer
+            && error.is_outage()
+        {
+            on_outage(error.to_string());
+        }
         serde_json::to_vec(&answer.map_err(|error| error.to_refusal())?).map_err(malformed)
     }
 
@@ -190,6 +196,8 @@ pub(super) struct WitnessOutput {
 pub(super) enum WitnessAction {
     /// For the engine.
     Event(Event),
+    /// The failure that is reported next is due to a server that has not answered, not to a rival.
+    Outage(String),
     /// The ownership was checked: send this as the witness.
     Send { to: NodeId, message: PeerMessage },
 }
@@ -426,6 +434,12 @@ impl WitnessHost {
         let _ = self.output.send(WitnessOutput { session: Some(session), action });
     }
 
+    fn report_outage(&self, session: u64, error: &DeviceError) {
+        if matches!(error, DeviceError::Blob(error) if error.is_outage()) {
+            self.emit(session, WitnessAction::Outage(error.to_string()));
+        }
+    }
+
     fn acquire(&mut self, session: u64, request: &AcquireRequest) {
         self.hosted = None;
         let round = request.round;
@@ -443,6 +457,7 @@ impl WitnessHost {
                 Event::WitnessTaken { round, epoch, stored: Box::new(stored), previous_heartbeat }
             }
             Err(error) => {
+                self.report_outage(session, &error);
                 let reason = match error {
                     DeviceError::Missing { .. } => WitnessRefusal::Missing,
                     DeviceError::Superseded(lineage) => WitnessRefusal::Superseded(lineage),
@@ -472,6 +487,7 @@ impl WitnessHost {
             Err(error) => {
                 let text = error.to_string();
                 self.hosted = None;
+                self.report_outage(session, &error);
                 self.config
                     .log
                     .warning("QUORUM", format!("the witness of epoch {epoch} is closed: {text}"));

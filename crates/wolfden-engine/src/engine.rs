@@ -631,7 +631,10 @@ impl Engine {
             Event::MediaSense { disconnected } => {
                 self.membership.on_media_sense(&self.cx, disconnected, &mut self.out)
             }
-            Event::WitnessReach { reports } => self.cx.reach_reports = reports,
+            Event::WitnessReach { reports } => {
+                self.arbiter.on_witness_reach(&self.cx, &reports);
+                self.cx.reach_reports = reports;
+            }
             Event::StoragePath { is_cut } => self.storage_path.is_cut = is_cut,
             Event::Start => self.membership.restart_service(&self.cx, &mut self.out),
             Event::Stop => self.stop(),

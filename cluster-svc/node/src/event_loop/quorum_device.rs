@@ -4,10 +4,11 @@
 use resmon::protocol::{RegistryResponse, RequestId, ToMonitor};
 use wolfden_api::call::{EntryPoint, Status};
 use wolfden_api::codes::win32;
-use wolfden_api::{Guid, Level, Refusal};
+use wolfden_api::{Guid, Level, Millis, Refusal};
 use wolfden_engine::{Activity, ArbitrationStep, Component, Event, Notice, Subject};
 use wolfden_engine_bridge::EngineInput;
 
+use super::storage_watch::StorageReport;
 use super::{Input, Node};
 use crate::arbitration_record::{self, ArbitrationEvent};
 use crate::cloud_settings::CloudSettings;
@@ -23,6 +24,7 @@ impl Node {
 
         match output.action {
             WitnessAction::Event(event) => self.step(event),
+            WitnessAction::Outage(problem) => self.on_witness_outage(problem),
             // A message of the witness to the voter of its own host.
             WitnessAction::Send { to, message } if to == self.parts.metadata.node => {
                 self.step(Event::Peer { from: to, message });
@@ -41,10 +43,13 @@ impl Node {
         resource: &str,
         input: Vec<u8>,
     ) {
-        let settings = resource
-            .parse()
-            .ok()
-            .and_then(|id| CloudSettings::read(&self.parts.engine.state().hive, id));
+        let state = self.parts.engine.state();
+        let settings = resource.parse().ok().and_then(|id| CloudSettings::read(&state.hive, id));
+        // The holder must notice that it cannot defend before a challenger has stopped waiting.
+        let limit =
+            state.config.detection_time().min(Millis(state.arbitration_limit().delay.0 / 3));
+        let settings = settings.map(|settings| settings.within(limit));
+        let lacks_quorum = !self.parts.engine.is_quorate(self.parts.clock.now());
         let config = self.parts.witness.config().clone();
         let inbox = self.parts.inbox.clone();
 
@@ -52,7 +57,14 @@ impl Node {
             let settings = settings.ok_or_else(|| {
                 Refusal::new(win32::ERROR_RESOURCE_NOT_FOUND, "it is no Cloud Witness")
             });
-            let output = settings.and_then(|settings| config.access_reservation(&settings, &input));
+            // With quorum, one request that fails is no reason to doubt the witness.
+            let on_outage = |problem| {
+                if lacks_quorum {
+                    let _ = inbox.blocking_send(Input::Storage(StorageReport::Outage(problem)));
+                }
+            };
+            let output = settings
+                .and_then(|settings| config.access_reservation(&settings, &input, on_outage));
             let response = output.map(|bytes| RegistryResponse::Value { kind: 0, bytes });
             let message = ToMonitor::RegistryResponse { request, response };
             // The node's task may have ended.

@@ -34,6 +34,8 @@ pub enum StorageReport {
         host: Option<NodeId>,
         observation: Result<WitnessObservation, ProbeFailure>,
     },
+    /// An arbitration has found the server of a cloud witness unavailable.
+    Outage(String),
     /// The mount points of shared volumes have been updated.
     Volumes { is_cut: bool, error: Option<String>, renames: Vec<VolumeRename> },
 }
@@ -142,6 +144,15 @@ impl Node {
         self.publish_own_reach();
     }
 
+    /// Reports an outage that has cost this node the witness, so that the next probe shows when
+    /// it is over, even if no probe has met it.
+    pub(super) fn on_witness_outage(&mut self, problem: String) {
+        if let Some(watch) = &mut self.storage.witness {
+            watch.check.record_problem(problem);
+            self.publish_own_reach();
+        }
+    }
+
     /// After the state has changed: probes at once a witness that is new or has just got a host.
     pub(super) fn follow_witness(&mut self) {
         let Some(witness) = &self.parts.engine.state().quorum.witness else {
@@ -167,7 +178,7 @@ impl Node {
         let Some(watch) = &mut self.storage.witness else { return };
 
         let config = self.parts.witness.config().clone();
-        let location = Location::new(&state.hive, witness.resource, &witness.location);
+        let location = Location::new(state, witness.resource, &witness.location);
         let voter = witness.voter;
         let host = witness.host.map(|host| host.node);
         watch.probed_host = host;
@@ -190,6 +201,7 @@ impl Node {
             StorageReport::Witness { voter, host, observation } => {
                 self.on_witness_probed(voter, host, observation)
             }
+            StorageReport::Outage(problem) => self.on_witness_outage(problem),
             StorageReport::Volumes { is_cut, error, renames } => {
                 self.on_volumes_mounted(is_cut, error, renames)
             }

@@ -103,9 +103,10 @@ impl CloudDevice {
         self.owner.check_may_follow(vote.owner)?;
 
         let lease = uuid::Uuid::new_v4().to_string();
-        self.account.break_lease(&name)?;
+        // If the outcome of the break is unknown, the next request shows it.
+        let broken = self.account.break_lease(&name);
         if !self.account.acquire_lease(&name, &lease)? {
-            return Err(DeviceError::LeaseLost);
+            return Err(broken.map_or_else(DeviceError::from, |()| DeviceError::LeaseLost));
         }
 
         let (etag, mut vote): (_, Vote) = self.read(VOTE)?;

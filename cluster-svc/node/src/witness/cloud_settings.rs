@@ -5,14 +5,15 @@
 //! each access.
 
 use std::path::Path;
+use std::time::Duration;
 
 use clusreg::Hive;
-use wolfden_api::Guid;
 use wolfden_api::object::Object;
 use wolfden_api::registry::{Batch, Value};
+use wolfden_api::{Guid, Millis};
 
 use super::device::DeviceError;
-use crate::blob::Account;
+use crate::blob::{Account, REQUEST_TIMEOUT};
 use crate::security::resource_encryption::ResourceCipher;
 
 /// The endpoint that means the server of the lab in which a node runs, whose port changes with each
@@ -31,6 +32,8 @@ pub struct CloudSettings {
     /// See [`Account::new`]; or [`LAB_ENDPOINT`].
     pub endpoint: String,
     encrypted_key: Vec<u8>,
+    /// For how long a request is repeated after a temporary error.
+    retry_time: Duration,
 }
 
 impl CloudSettings {
@@ -48,6 +51,7 @@ impl CloudSettings {
             account_name,
             endpoint,
             encrypted_key: cipher.encrypt(resource, KEY_NAME, key.as_bytes()),
+            retry_time: REQUEST_TIMEOUT,
         }
     }
 
@@ -68,7 +72,14 @@ impl CloudSettings {
             account_name: text("AccountName"),
             endpoint: text("EndPointInfo"),
             encrypted_key: encrypted_key.unwrap_or_default(),
+            retry_time: REQUEST_TIMEOUT,
         })
+    }
+
+    /// Limits the repetitions of a request to half of the time after which other nodes act.
+    #[must_use]
+    pub(crate) fn within(self, limit: Millis) -> CloudSettings {
+        CloudSettings { retry_time: Duration::from_millis(limit.0 / 2), ..self }
     }
 
     /// The change of the registry that stores the encrypted key.
@@ -105,7 +116,8 @@ impl CloudSettings {
                 .map_err(DeviceError::NoLabServer)?,
             endpoint => endpoint.to_owned(),
         };
-        Ok(Account::new(&self.account_name, &String::from_utf8_lossy(&key), &endpoint)?)
+        Ok(Account::new(&self.account_name, &String::from_utf8_lossy(&key), &endpoint)?
+            .retrying_for(self.retry_time))
     }
 }
 

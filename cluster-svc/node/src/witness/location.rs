@@ -50,19 +50,24 @@ pub(crate) enum Location {
 impl Location {
     /// The location of a quorum resource's witness. Only the resource's type and a cloud witness's key
     /// come from the registry, whose other values may already describe a successor.
-    pub(crate) fn new(hive: &Hive, resource: Guid, location: &WitnessLocation) -> Location {
+    pub(crate) fn new(
+        state: &ClusterState,
+        resource: Guid,
+        location: &WitnessLocation,
+    ) -> Location {
+        let hive = &state.hive;
         let Some(mut cloud) = CloudSettings::read(hive, resource) else {
             return Location::Folder(DeviceSpec::new(hive, resource, location));
         };
         cloud.account_name = location.property("AccountName").to_owned();
         cloud.endpoint = location.property("EndPointInfo").to_owned();
-        Location::Cloud(cloud)
+        Location::Cloud(cloud.within(state.config.detection_time()))
     }
 
     /// The location of the cluster's witness; `None` unless it has this voter id.
     pub(crate) fn of_voter(state: &ClusterState, voter: VoterId) -> Option<Location> {
         let witness = state.quorum.witness.as_ref().filter(|witness| witness.voter == voter)?;
-        Some(Location::new(&state.hive, witness.resource, &witness.location))
+        Some(Location::new(state, witness.resource, &witness.location))
     }
 }
 

@@ -1,6 +1,7 @@
 //! The witness as the engine sees it: takeovers, and fencing when there are two owners at once.
 
 mod same_rules;
+mod temporary_errors;
 
 use std::path::Path;
 

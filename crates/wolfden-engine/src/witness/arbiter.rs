@@ -49,6 +49,7 @@ use crate::witness::hosted_voter::HostedWitness;
 use crate::witness::hosting_decision::{
     HostingInputs, WitnessIntent, is_witness_needed, quorum_depends_on_witness,
 };
+use crate::witness::reach::ReachReports;
 use crate::{ArbitrationStep, Component, MembershipPhase, Notice, Subject};
 
 /// Backoff after a lost arbitration without quorum, in detection times.
@@ -81,6 +82,8 @@ pub(crate) struct Arbiter {
     unreleased: Option<Guid>,
     /// No new arbitration before this.
     backoff_until: Option<Time>,
+    /// That backoff follows an arbitration that another node has won.
+    yields_to_rival: bool,
     /// The backoff after the next consecutive failure.
     next_backoff: Option<Millis>,
     /// The attempts to host the witness that have failed since one last succeeded.
@@ -457,6 +460,7 @@ impl Arbiter {
         let cx = env.cx;
         let name = cx.state().resource_name(resource);
         self.round += 1;
+        self.yields_to_rival = false;
         self.has_lost_to_rival = false;
         self.arbitration = Some(Arbitration { resource, since: cx.now() });
         self.unreleased.take_if(|unreleased| *unreleased == resource);
@@ -551,7 +555,8 @@ impl Arbiter {
         let cx = env.cx;
         // If this side has other nodes, one of them may be the winner. In that case, only the
         // device can show a rival (see `reconcile`).
-        self.has_lost_to_rival = !is_undecided(code) && env.contact().electors().len() == 1;
+        self.yields_to_rival = !is_undecided(code);
+        self.has_lost_to_rival = self.yields_to_rival && env.contact().electors().len() == 1;
         let is_forming = env.membership.local().phase(cx) == MembershipPhase::Starting;
         if is_forming && self.attempts == 1 && !env.contact().is_quorate() {
             let node = cx.state().node_name(cx.node());
@@ -892,6 +897,18 @@ impl Arbiter {
         self.back_off_arbitration(env);
         if self.owned.is_some() {
             self.relinquish(env, "it has lost the arbitration");
+        }
+    }
+
+    /// Ends the backoff when a cloud witness that this node could not use answers again. `reports` are
+    /// about to replace those of the context.
+    pub(crate) fn on_witness_reach(&mut self, cx: &Context, reports: &ReachReports) {
+        let has_problem = |all: &ReachReports| Some(all.get(&cx.node())?.problem.is_some());
+        let is_back =
+            (has_problem(&cx.reach_reports), has_problem(reports)) == (Some(true), Some(false));
+        let is_cloud = cx.state().quorum.witness.as_ref().is_some_and(|w| w.kind == Witness::Cloud);
+        if is_cloud && is_back && !self.yields_to_rival && self.hosting_timeouts == 0 {
+            self.backoff_until = None;
         }
     }
 

@@ -81,3 +81,21 @@ fn backoff_ends_when_the_witness_is_needed() {
 fn is_challenge(observation: &Observation) -> bool {
     matches!(observation, Observation::Notice { notice, .. } if notice.step == Some(ArbitrationStep::Challenge))
 }
+
+/// n1 needs the witness. Without it, the next arbitration would be two detection times (40 s) later.
+#[test]
+fn backoff_ends_when_a_cloud_witness_answers_again() {
+    super::assert_passes(
+        "nodes 2 timing real
+         cloud W
+         quorum node and cloud W
+         begin
+         kill n2
+         until settled
+         cut witness
+         until step Ended at n1
+         after 5s
+         restore witness
+         until step TakenOver at n1 within 8s",
+    );
+}

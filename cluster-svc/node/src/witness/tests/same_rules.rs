@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::net::TcpListener;
+use std::net::{SocketAddr, TcpListener};
 
 use wolfden_server::witness_server::WitnessServer;
 use wolfden_sim::quorum_device::{Epoch, Folder};
@@ -202,19 +202,38 @@ fn folder_follows_the_rules() {
 #[test]
 fn blob_follows_the_rules() {
     let shared = tempfile::tempdir().expect("temp dir");
-    let folder = shared.path().join("server");
-    let server = WitnessServer::open(&folder).expect("opened");
-    let listener = TcpListener::bind("127.0.0.1:0").expect("a free port");
-    let url = format!("http://{}", listener.local_addr().expect("it is bound"));
-    let key = server.key().to_owned();
-    server.spawn(listener).expect("it serves");
+    let server = BlobServer::start(shared.path());
+    server.check_rules_at(server.address, shared.path());
+}
 
-    let container = folder.join("blobs/account").join(crate::blob::CONTAINER);
-    check_real(shared.path(), &container, |cipher| {
-        let settings = CloudSettings::new(Guid(1), "account".into(), url.clone(), &key, cipher);
-        settings.validate(cipher, shared.path()).expect("the server accepts them");
-        Location::Cloud(settings)
-    });
+/// A witness server on loopback, which runs until the process ends.
+pub(super) struct BlobServer {
+    pub(super) address: SocketAddr,
+    pub(super) key: String,
+    container: PathBuf,
+}
+
+impl BlobServer {
+    pub(super) fn start(parent: &Path) -> BlobServer {
+        let folder = parent.join("server");
+        let server = WitnessServer::open(&folder).expect("opened");
+        let listener = TcpListener::bind("127.0.0.1:0").expect("a free port");
+        let address = listener.local_addr().expect("it is bound");
+        let key = server.key().to_owned();
+        server.spawn(listener).expect("it serves");
+        let container = folder.join("blobs/account").join(crate::blob::CONTAINER);
+        BlobServer { address, key, container }
+    }
+
+    /// Runs the steps through `address`, which is that of the server or of a relay to it.
+    pub(super) fn check_rules_at(&self, address: SocketAddr, shared: &Path) {
+        check_real(shared, &self.container, |cipher| {
+            let url = format!("http://{address}");
+            let settings = CloudSettings::new(Guid(1), "account".into(), url, &self.key, cipher);
+            settings.validate(cipher, shared).expect("the server accepts them");
+            Location::Cloud(settings)
+        });
+    }
 }
 
 #[test]
