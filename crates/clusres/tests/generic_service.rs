@@ -34,7 +34,7 @@ fn service_is_started_with_the_settings_of_its_unit() {
     let folder = cluster.path("");
     let folder = folder.canonicalize().expect("exists");
     let unit = format!(
-        "[Unit]\nDescription=Clerk\n[Service]\nExecStart={script} one\nUser=nobody\n\
+        "[Unit]\nDescription=Clerk\n[Service]\nExecStart={script} %N\nRestart=always\n\
          WorkingDirectory={}\nEnvironment=GREETING=Hello\n",
         folder.display()
     );
@@ -42,8 +42,8 @@ fn service_is_started_with_the_settings_of_its_unit() {
     let resource = open_service(&cluster, "clerk", "\"two and three\"");
     assert_eq!(resource.online(), Outcome::Online, "{}", common::log_text(&resource));
     assert!(resource.is_alive());
-    let expected_output = format!("Hello from {} as n1: one, two and three", folder.display());
-    assert_logged(&resource, &["User have no effect here", &expected_output]);
+    let expected_output = format!("Hello from {} as n1: Clerk, two and three", folder.display());
+    assert_logged(&resource, &["Restart have no effect here", &expected_output]);
     let group = cluster.process_group("n1", "clerk").expect("a process file");
     assert_eq!(resource.offline(), Outcome::Offline);
     assert!(!is_group_alive(group));

@@ -4,7 +4,7 @@
 //! A name without such a file is a Windows service, handled by the same type in a monitor under
 //! Wine. The Cluster service calls [`is_windows_service`] to choose between the two.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use resapi::codes::{events, win32};
 use resapi::{Context, Error, Properties, ResourceType, Result, Worker};
@@ -111,7 +111,17 @@ impl GenericService {
                 .info(format_args!("{}: {keys} have no effect here", file.display()));
         }
 
+        let system = rustix::system::uname();
+        let host = system.nodename().to_string_lossy();
+        let unit = file.file_stem().unwrap_or_default().to_string_lossy();
+        let expand =
+            |text: &str| service_unit::expand_specifiers(text, &unit, &host).map_err(with_context);
+        let directory = service.directory.as_deref().map(expand).transpose()?.map(PathBuf::from);
+
         let mut environment = service.environment;
+        for value in environment.values_mut() {
+            *value = expand(value)?;
+        }
         if settings.use_network_name {
             let name = self.instance.network_name();
             environment
@@ -134,14 +144,13 @@ impl GenericService {
         // Variables apply neither to the program nor to StartupParameters.
         let own_arguments = 1..split(&service.command)?.len();
         let mut command = split(&format!("{} {}", service.command, settings.startup_parameters))?;
+        for word in &mut command[..own_arguments.end] {
+            *word = expand(word)?;
+        }
         let substituted =
             service_unit::substitute_variables(&command[own_arguments.clone()], lookup);
         command.splice(own_arguments, substituted);
 
-        Ok(LaunchOptions {
-            directory: service.directory,
-            environment,
-            ..self.program.launch_options(command)
-        })
+        Ok(LaunchOptions { directory, environment, ..self.program.launch_options(command) })
     }
 }
