@@ -7,6 +7,7 @@ pub mod address_reservations;
 pub mod claim_records;
 pub(crate) mod interface;
 pub(crate) mod managed_address;
+mod neighbours;
 mod probe_port;
 pub(crate) mod published_name;
 pub(crate) mod samba;

@@ -3,7 +3,10 @@
 
 use crate::common;
 
+use std::io::Read;
 use std::net::{TcpListener, TcpStream};
+use std::process::{Child, Command, Stdio};
+use std::time::Duration;
 
 use clusres::network::claim_records;
 use clusres::{DistributedNetworkName, IpAddress, Ipv6Address, NetworkName};
@@ -11,7 +14,9 @@ use common::{TestCluster, assert_logged, eventually, id_of, list, log_text, numb
 use resapi::Value;
 use resapi::codes::{control, win32};
 use resapi::testing::{Outcome, Resource};
+use wolfden_os::network::has_address;
 use wolfden_test_requirements::requires;
+use wolfden_test_support::wait::wait_for;
 
 /// An address that every computer has. On Linux all of 127.0.0.0/8 works; the tests need only one.
 const ADDRESS: &str = "127.0.0.1";
@@ -124,25 +129,123 @@ fn the_loopback_address_of_ipv6_has_one_owner() {
 /// Set when the test runs in its own network namespace, where it may add addresses.
 const IN_NAMESPACE_VARIABLE: &str = "TEST_OWN_NETWORK";
 
+/// Runs the test with this name again in a network namespace. Returns true if this is that run.
+fn is_in_own_network(test: &str) -> bool {
+    if std::env::var_os(IN_NAMESPACE_VARIABLE).is_some() {
+        return true;
+    }
+    let mut command = Command::new("unshare");
+    command.args(["--user", "--map-root-user", "--net"]);
+    command.arg(std::env::current_exe().expect("this test"));
+    command.args([test, "--nocapture"]).env(IN_NAMESPACE_VARIABLE, "1");
+    let output = command.output().expect("util-linux has unshare");
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    let stdout = String::from_utf8_lossy(&output.stdout);
+    assert!(output.status.success() && stdout.contains("1 passed"), "{stdout}{stderr}");
+    false
+}
+
+/// Another computer, which the interface `lan0` leads to. Its own end of the cable is `lan1`.
+struct Neighbour(Child);
+
+impl Neighbour {
+    fn connect() -> Neighbour {
+        let mut command = Command::new("unshare");
+        command.args(["--net", "sh", "-c", "echo; exec cat"]);
+        let mut child =
+            command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().expect("it starts");
+        child.stdout.as_mut().expect("piped").read_exact(&mut [0]).expect("it has its own network");
+
+        let cable = format!("link add lan0 up type veth peer name lan1 netns {}", child.id());
+        assert!(Command::new("ip").args(cable.split(' ')).status().expect("it runs").success());
+        let neighbour = Neighbour(child);
+        neighbour.ip("link set lan1 up");
+        neighbour
+    }
+
+    fn ip(&self, line: &str) -> String {
+        let mut command = Command::new("nsenter");
+        command.arg(format!("--net=/proc/{}/ns/net", self.0.id())).arg("ip").args(line.split(' '));
+        let output = command.output().expect("util-linux has nsenter");
+        assert!(output.status.success(), "{line}: {output:?}");
+        String::from_utf8_lossy(&output.stdout).into_owned()
+    }
+}
+
+impl Drop for Neighbour {
+    fn drop(&mut self) {
+        // This closes its input, which ends it.
+        let _ = self.0.wait();
+    }
+}
+
+/// `open` makes a resource for `address` on `lan0`, which has the prefix length `prefix`.
+fn check_takeover(address: &str, prefix: u32, open: impl Fn(&TestCluster) -> Resource) {
+    const FORMER_OWNER: &str = "02:00:00:00:00:01";
+    let neighbour = Neighbour::connect();
+    let is_here = || has_address(address.parse().expect("an address")).expect("no I/O error");
+    let on_lan1 = format!("{address}/{prefix} dev lan1");
+    let no_check = if address.contains(':') { " nodad" } else { "" };
+    let cluster = TestCluster::new();
+    let resource = open(&cluster);
+
+    // The address is added only after the neighbour has given it up.
+    neighbour.ip(&format!("addr add {on_lan1}{no_check}"));
+    std::thread::scope(|scope| {
+        let release = scope.spawn(|| {
+            let added = wait_for(Duration::from_secs(2), || is_here().then_some(()));
+            neighbour.ip(&format!("addr del {on_lan1}"));
+            neighbour
+                .ip(&format!("neigh replace {address} lladdr {FORMER_OWNER} dev lan1 nud stale"));
+            assert_eq!(added, None, "two computers had the address");
+        });
+        assert_eq!(resource.online(), Outcome::Online, "{}", log_text(&resource));
+        release.join().expect("it was not added early");
+    });
+    assert!(is_here() && resource.is_alive());
+    let is_told = || (!neighbour.ip("neigh show").contains(FORMER_OWNER)).then_some(());
+    wait_for(Duration::from_secs(30), is_told).expect("the neighbour learns of the new owner");
+
+    // The first renewal is due after six seconds.
+    let removal = format!("addr del {address}/{prefix} dev lan0");
+    assert!(Command::new("ip").args(removal.split(' ')).status().expect("it runs").success());
+    assert_eq!(wait_for(Duration::from_secs(7), || is_here().then_some(())), None, "it came back");
+    assert!(!resource.is_alive());
+}
+
+#[requires(linux, user_namespaces, ip)]
+#[test]
+fn ipv4_address_is_checked_and_announced_but_never_added_again() {
+    if is_in_own_network("ipv4_address_is_checked_and_announced") {
+        // A container may not allow this setting, which lets a socket be bound to any address.
+        let _ = std::fs::write("/proc/sys/net/ipv4/ip_nonlocal_bind", "1");
+        let properties =
+            [("Address", "192.0.2.50"), ("SubnetMask", "255.255.255.0"), ("Interface", "lan0")];
+        let properties = properties.map(|(name, value)| (name, text(value)));
+        check_takeover("192.0.2.50", 24, |cluster| {
+            cluster.open::<IpAddress>("n1", "ip", &properties)
+        });
+    }
+}
+
+#[requires(linux, user_namespaces, ip)]
+#[test]
+fn ipv6_address_is_checked_and_announced_but_never_added_again() {
+    if is_in_own_network("ipv6_address_is_checked_and_announced") {
+        let properties = [("Address", text("2001:db8::50")), ("Interface", text("lan0"))];
+        check_takeover("2001:db8::50", 64, |cluster| {
+            cluster.open::<Ipv6Address>("n1", "ip", &properties)
+        });
+    }
+}
+
 #[requires(linux, user_namespaces, ip)]
 #[test]
 fn an_address_is_added_and_removed_again() {
-    if std::env::var_os(IN_NAMESPACE_VARIABLE).is_none() {
-        let mut command = std::process::Command::new("unshare");
-        command
-            .args(["--user", "--map-root-user", "--net"])
-            .arg(std::env::current_exe().expect("this test"));
-        command
-            .args(["an_address_is_added_and_removed_again", "--nocapture"])
-            .env(IN_NAMESPACE_VARIABLE, "1");
-        let output = command.output().expect("util-linux has unshare");
-        let stderr = String::from_utf8_lossy(&output.stderr);
-        let stdout = String::from_utf8_lossy(&output.stdout);
-        return assert!(output.status.success() && stdout.contains("1 passed"), "{stdout}{stderr}");
+    if !is_in_own_network("an_address_is_added_and_removed_again") {
+        return;
     }
-    let ip = |args: &[&str]| {
-        std::process::Command::new("ip").args(args).output().expect("iproute2 has ip")
-    };
+    let ip = |args: &[&str]| Command::new("ip").args(args).output().expect("iproute2 has ip");
     ip(&["link", "set", "lo", "up"]);
     let cluster = TestCluster::new();
     let resource = open_ipv6(&cluster, "n1", "fd00:77::5");
@@ -157,6 +260,11 @@ fn an_address_is_added_and_removed_again() {
     assert_eq!(resource.online(), Outcome::Online, "{}", log_text(&resource));
     assert_eq!(resource.offline(), Outcome::Offline);
     assert!(!can_bind());
+
+    ip(&["link", "add", "other0", "type", "veth", "peer", "name", "other1"]);
+    ip(&["addr", "add", "fd00:77::5/64", "dev", "other0", "nodad"]);
+    assert_eq!(resource.online(), Outcome::Failed, "its own interface lacks the address");
+    assert_logged(&resource, &["another interface of this computer has it"]);
 }
 
 #[test]

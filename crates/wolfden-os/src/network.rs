@@ -7,8 +7,45 @@
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, UdpSocket};
 
-/// Whether this computer has the address: a socket can be bound to it.
+/// An address of one of this computer's interfaces.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct LocalAddress {
+    pub interface: String,
+    pub address: IpAddr,
+    /// The length of its subnet's prefix.
+    pub prefix: u32,
+}
+
+/// The addresses of all interfaces.
+#[cfg(unix)]
+pub fn local_addresses() -> io::Result<Vec<LocalAddress>> {
+    use nix::sys::socket::SockaddrStorage;
+
+    let ip = |socket: Option<SockaddrStorage>| {
+        let socket = socket?;
+        let ipv4 = socket.as_sockaddr_in().map(|socket| IpAddr::V4(socket.ip()));
+        ipv4.or(socket.as_sockaddr_in6().map(|socket| IpAddr::V6(socket.ip())))
+    };
+    let local = |entry: nix::ifaddrs::InterfaceAddress| {
+        let prefix = match ip(entry.netmask)? {
+            IpAddr::V4(mask) => mask.to_bits().count_ones(),
+            IpAddr::V6(mask) => mask.to_bits().count_ones(),
+        };
+        // An address may have a label such as `eth0:1`.
+        let interface = entry.interface_name.split(':').next()?.to_owned();
+        Some(LocalAddress { interface, address: ip(entry.address)?, prefix })
+    };
+    Ok(nix::ifaddrs::getifaddrs()?.filter_map(local).collect())
+}
+
+/// Whether this computer has the address.
 pub fn has_address(address: IpAddr) -> io::Result<bool> {
+    // With ip_nonlocal_bind, a socket can be bound to any address.
+    #[cfg(unix)]
+    if !address.is_loopback() {
+        return Ok(local_addresses()?.iter().any(|local| local.address == address));
+    }
+
     match UdpSocket::bind((address, 0)) {
         Ok(_) => Ok(true),
         Err(error) if error.kind() == io::ErrorKind::AddrNotAvailable => Ok(false),

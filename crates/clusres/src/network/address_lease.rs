@@ -1,18 +1,18 @@
 //! An address that was added to a real interface, where other computers reach it.
 //!
 //! The address has a lifetime of seconds and a thread keeps renewing it, so if its resource is
-//! killed or frozen it expires before another node takes it. A gratuitous ARP announces the move at
+//! killed or frozen it expires before another node takes it. The move is announced at
 //! once, because neighbours cache the previous owner for minutes.
 
-use std::net::IpAddr;
-use std::process::{Command, Stdio};
-use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
+use std::io;
+use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
 use std::thread::JoinHandle;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use resapi::{Result, Worker};
 
 use crate::network::interface;
+use crate::network::neighbours::Neighbours;
 use crate::network::subnet::Subnet;
 
 /// The lifetime of an address that is not renewed.
@@ -22,6 +22,9 @@ const RENEW_INTERVAL: Duration = Duration::from_secs(4);
 const TAKEOVER_TIMEOUT: Duration = Duration::from_secs(LIFETIME_S as u64 + 1);
 /// Interval of probing whether another computer still has the address.
 const PROBE_INTERVAL: Duration = Duration::from_secs(1);
+/// The announcement is repeated this often, because a single packet may be lost.
+const REPEATED_ANNOUNCEMENTS: u32 = 2;
+const ANNOUNCE_INTERVAL: Duration = Duration::from_secs(1);
 
 /// An address on an interface, renewed while this exists. Dropped without
 /// [`AddressLease::release`], it stays until it expires.
@@ -39,29 +42,28 @@ impl AddressLease {
     /// `ERROR_CLUSTER_IPADDR_IN_USE` if another computer keeps the address, `ERROR_ACCESS_DENIED`
     /// if it cannot be added, `ERROR_OPERATION_ABORTED` if stopped.
     pub(crate) fn acquire(subnet: Subnet, interface: String, cx: &Worker) -> Result<AddressLease> {
-        let mut waited = Duration::ZERO;
-        while is_in_use_elsewhere(subnet.address, &interface) {
-            if waited >= TAKEOVER_TIMEOUT {
+        let failure = |error: io::Error| interface::add_failure(subnet, &interface, &error);
+        let began = Instant::now();
+        let neighbours = loop {
+            // A new socket has no answers to earlier probes.
+            let neighbours = Neighbours::open(subnet.address, &interface).map_err(failure)?;
+            let is_last_probe = began.elapsed() >= TAKEOVER_TIMEOUT;
+            if !neighbours.have_address().map_err(failure)? {
+                break neighbours;
+            }
+            if is_last_probe {
                 return Err(crate::network::managed_address::in_use_failure(
                     subnet.address,
                     "another computer on the network is using it",
                 ));
             }
             cx.sleep(PROBE_INTERVAL)?;
-            waited += PROBE_INTERVAL;
-        }
+        };
 
         interface::add(subnet, &interface)?;
-        announce(subnet.address, &interface);
-
         let (stop, stopped) = channel();
-        let interface_name = interface.clone();
-        let renew_loop = move || {
-            while stopped.recv_timeout(RENEW_INTERVAL) == Err(RecvTimeoutError::Timeout) {
-                // If renewal fails the address soon expires, which the next health check reports.
-                let _ = interface::renew(subnet, &interface_name);
-            }
-        };
+        let name = interface.clone();
+        let renew_loop = move || keep(subnet, &name, neighbours, &stopped);
         let renewer = std::thread::Builder::new().name("address".into()).spawn(renew_loop)?;
         Ok(AddressLease { subnet, interface, renewer: Some((stop, renewer)) })
     }
@@ -70,10 +72,15 @@ impl AddressLease {
         &self.interface
     }
 
+    /// Whether the interface still has the address.
+    pub(crate) fn is_intact(&self) -> io::Result<bool> {
+        interface::has(self.subnet.address, &self.interface)
+    }
+
     /// Removes the address from the interface.
     ///
     /// # Errors
-    /// `ERROR_ACCESS_DENIED` with the command's error output.
+    /// `ERROR_ACCESS_DENIED`, with the system's reason.
     pub(crate) fn release(mut self) -> Result {
         if let Some((stop, renewer)) = self.renewer.take() {
             drop(stop);
@@ -84,29 +91,32 @@ impl AddressLease {
     }
 }
 
-/// Whether another computer replies to ARP for the address. False if `arping` is missing or not
-/// permitted.
-fn is_in_use_elsewhere(address: IpAddr, interface: &str) -> bool {
-    // In duplicate address detection mode (-D), arping exits with 1 if it receives a reply.
-    arping(&["-D", "-c", "1", "-w", "1"], address, interface)
-        .and_then(|mut child| child.wait().ok())
-        .is_some_and(|status| status.code() == Some(1))
-}
-
-/// Sends three gratuitous ARPs in the background; a single broadcast may be lost.
-fn announce(address: IpAddr, interface: &str) {
-    if let Some(mut child) = arping(&["-U", "-c", "3"], address, interface) {
-        std::thread::spawn(move || child.wait());
+/// Announces the address and renews it, until `stopped` is closed or the address is gone. Another
+/// computer may have it by then, so it is left to the next health check to report that.
+fn keep(subnet: Subnet, interface: &str, neighbours: Neighbours, stopped: &Receiver<()>) {
+    let wait = |time: Duration| stopped.recv_timeout(time) == Err(RecvTimeoutError::Timeout);
+    let mut renewed_at = Instant::now();
+    // Neighbours that miss all announcements find the new owner when their entries expire.
+    let _ = neighbours.announce();
+    for _ in (0..REPEATED_ANNOUNCEMENTS).take_while(|_| wait(ANNOUNCE_INTERVAL)) {
+        let _ = neighbours.announce();
     }
-}
+    drop(neighbours);
 
-fn arping(args: &[&str], address: IpAddr, interface: &str) -> Option<std::process::Child> {
-    // IPv6 has no ARP: its neighbours notice within seconds that the former owner is silent.
-    if address.is_ipv6() || address.is_loopback() {
-        return None;
+    while wait(RENEW_INTERVAL) {
+        let began = Instant::now();
+        let renewal = match interface::has(subnet.address, interface) {
+            Ok(false) => return,
+            Ok(true) => interface::renew(subnet, interface),
+            Err(error) => Err(error),
+        };
+        if renewed_at.elapsed() >= Duration::from_secs(LIFETIME_S.into()) {
+            // This thread was suspended after the check, and has renewed an address that had expired.
+            let _ = interface::remove(subnet, interface);
+            return;
+        }
+        if renewal.is_ok() {
+            renewed_at = began;
+        }
     }
-    let mut command = Command::new("arping");
-    command.args(args).args(["-q", "-I", interface]).arg(address.to_string());
-    command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
-    wolfden_os::machine_entry::on_host(|| command.spawn()).ok()
 }

@@ -1,31 +1,54 @@
-//! Adds an address to a real network interface and removes it again, with Linux's `ip`. This needs
+//! Adds an address to a real network interface and removes it again. This needs Linux, and
 //! privileges.
 
 use std::io;
 use std::net::IpAddr;
-use std::process::{Command, Output};
 
 use resapi::codes::{events, win32};
 use resapi::{Error, Result};
 use wolfden_os::machine_entry;
+use wolfden_os::network::{LocalAddress, local_addresses};
 
-use crate::network::address_lease::LIFETIME_S;
-use crate::network::subnet::{Subnet, interface_for, prefix_length_in};
+use crate::network::subnet::{Subnet, interface_for};
 
-fn ip(arguments: &[&str]) -> io::Result<Output> {
-    machine_entry::on_host(|| Command::new("ip").args(arguments).output())
+/// What is done to an address of an interface.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Change {
+    Add,
+    Renew,
+    Remove,
 }
 
-/// The output of `ip -o addr show`: one line for each local address.
-fn list_addresses() -> String {
-    let output = ip(&["-o", "addr", "show"]).map(|output| output.stdout);
-    String::from_utf8_lossy(&output.unwrap_or_default()).into_owned()
+/// The addresses of this computer, even on a separate node.
+fn list_addresses() -> io::Result<Vec<LocalAddress>> {
+    machine_entry::on_host(local_addresses)
 }
 
 /// The subnet prefix length of a local address; `None` if this computer does not have it.
 #[must_use]
 pub fn subnet_length(address: IpAddr) -> Option<u32> {
-    prefix_length_in(&list_addresses(), address)
+    list_addresses().ok()?.iter().find(|local| local.address == address).map(|local| local.prefix)
+}
+
+/// Whether the interface has the address.
+pub(crate) fn has(address: IpAddr, interface: &str) -> io::Result<bool> {
+    Ok(list_addresses()?
+        .iter()
+        .any(|local| local.address == address && local.interface == interface))
+}
+
+/// The name under which an interface is listed. `name` may be a label or an alternative name.
+#[cfg(target_os = "linux")]
+fn primary_name(name: &str) -> io::Result<String> {
+    use nix::net::if_::{if_indextoname, if_nametoindex};
+    machine_entry::on_host(|| {
+        Ok(if_indextoname(if_nametoindex(name)?)?.to_string_lossy().into_owned())
+    })
+}
+
+#[cfg(not(target_os = "linux"))]
+fn primary_name(name: &str) -> io::Result<String> {
+    Ok(name.to_owned())
 }
 
 /// The interface to add `subnet` to: the one that the property names, else the one whose own
@@ -40,9 +63,9 @@ pub(crate) fn choose_interface(subnet: Subnet, configured: &str) -> Result<Strin
         return Err(Error::new(win32::ERROR_CLUSTER_NETWORK_NOT_FOUND_FOR_IP, text));
     }
     if !configured.is_empty() {
-        return Ok(configured.to_owned());
+        return Ok(primary_name(configured).unwrap_or_else(|_| configured.to_owned()));
     }
-    interface_for(subnet, &list_addresses()).ok_or_else(|| {
+    interface_for(subnet, &list_addresses().unwrap_or_default()).ok_or_else(|| {
         Error::new(
             win32::ERROR_CLUSTER_NETWORK_NOT_FOUND_FOR_IP,
             format!(
@@ -60,57 +83,26 @@ pub(crate) fn choose_interface(subnet: Subnet, configured: &str) -> Result<Strin
 /// Adds the address to the interface, with a lifetime of `LIFETIME_S`.
 ///
 /// # Errors
-/// `ERROR_ACCESS_DENIED` with the command's error output.
+/// That of [`add_failure`].
 pub(crate) fn add(subnet: Subnet, interface: &str) -> Result {
-    let Subnet { address, prefix } = subnet;
-    let network = format!("{address}/{prefix}");
-    let lifetime = LIFETIME_S.to_string();
-    let mut args = vec![
-        "addr",
-        "add",
-        &network,
-        "dev",
-        interface,
-        "valid_lft",
-        &lifetime,
-        "preferred_lft",
-        &lifetime,
-    ];
-    // The claim already rules out duplicates, and the address would be unusable during duplicate
-    // address detection.
-    if address.is_ipv6() {
-        args.push("nodad");
-    }
-
-    check_output(ip(&args)).map_err(|error| {
-        let code = win32::ERROR_ACCESS_DENIED;
-        let remedy = remedy(address);
-        Error::new(code, format!("{address} cannot be added to {interface}: {error}; {remedy}"))
-            .with_event(events::RES_IPADDR_INVALID_ADAPTER, &[&interface, &code])
-    })
+    change(Change::Add, subnet, interface).map_err(|error| add_failure(subnet, interface, &error))
 }
 
-/// Renews the lifetime of the address.
-///
-/// # Errors
-/// `ERROR_ACCESS_DENIED` with the command's error output.
-pub(crate) fn renew(subnet: Subnet, interface: &str) -> Result {
-    let address = format!("{}/{}", subnet.address, subnet.prefix);
-    let lifetime = LIFETIME_S.to_string();
-    let args = [
-        "addr",
-        "change",
-        &address,
-        "dev",
-        interface,
-        "valid_lft",
-        &lifetime,
-        "preferred_lft",
-        &lifetime,
-    ];
-    check_output(ip(&args)).map_err(|error| {
-        Error::new(win32::ERROR_ACCESS_DENIED, format!("{address} cannot be kept: {error}"))
-    })
+/// `ERROR_ACCESS_DENIED`, with the system's reason.
+pub(crate) fn add_failure(
+    Subnet { address, .. }: Subnet,
+    interface: &str,
+    error: &io::Error,
+) -> Error {
+    let code = win32::ERROR_ACCESS_DENIED;
+    let remedy = remedy(address);
+    Error::new(code, format!("{address} cannot be added to {interface}: {error}; {remedy}"))
+        .with_event(events::RES_IPADDR_INVALID_ADAPTER, &[&interface, &code])
+}
+
+/// Renews the lifetime of the address. Linux adds it if it is missing.
+pub(crate) fn renew(subnet: Subnet, interface: &str) -> io::Result<()> {
+    change(Change::Renew, subnet, interface)
 }
 
 /// For messages: the addresses that need neither an interface nor privileges.
@@ -126,33 +118,54 @@ fn remedy(address: IpAddr) -> String {
 /// Removes the address again.
 ///
 /// # Errors
-/// `ERROR_ACCESS_DENIED` with the command's error output.
+/// `ERROR_ACCESS_DENIED`, with the system's reason.
 pub(crate) fn remove(subnet: Subnet, interface: &str) -> Result {
-    let Subnet { address, prefix } = subnet;
-    let output = ip(&["addr", "del", &format!("{address}/{prefix}"), "dev", interface]);
-    check_output(output).map_err(|error| {
-        Error::new(
-            win32::ERROR_ACCESS_DENIED,
-            format!("{address} cannot be removed from {interface}: {error}"),
-        )
+    change(Change::Remove, subnet, interface).map_err(|error| {
+        let text = format!("{} cannot be removed from {interface}: {error}", subnet.address);
+        Error::new(win32::ERROR_ACCESS_DENIED, text)
     })
 }
 
-/// Why `ip` failed.
-#[derive(Debug, thiserror::Error)]
-enum CommandError {
-    #[error("a real address needs root and Linux with iproute2, and `ip` cannot be started: {0}")]
-    Spawn(#[from] io::Error),
-    #[error("{stderr}")]
-    Failed { stderr: String },
+/// See rtnetlink(7).
+#[cfg(target_os = "linux")]
+fn change(change: Change, Subnet { address, prefix }: Subnet, interface: &str) -> io::Result<()> {
+    use netlink_bindings::rt_addr::{IfaCacheinfo, Ifaddrmsg, Request};
+    use nix::libc;
+
+    use crate::network::address_lease::LIFETIME_S;
+
+    machine_entry::on_host(|| {
+        let header = Ifaddrmsg {
+            ifa_family: if address.is_ipv4() { libc::AF_INET } else { libc::AF_INET6 } as u8,
+            ifa_prefixlen: prefix as u8,
+            // The caller has looked for a duplicate, and during a second search the address would be
+            // unusable.
+            ifa_flags: if address.is_ipv6() { libc::IFA_F_NODAD as u8 } else { 0 },
+            ifa_index: nix::net::if_::if_nametoindex(interface)?,
+            ..Ifaddrmsg::default()
+        };
+        let mut netlink = netlink_socket2::NetlinkSocket::new();
+        let request = match change {
+            Change::Add => Request::new().set_create().set_excl(),
+            Change::Renew => Request::new().set_replace(),
+            Change::Remove => {
+                let mut request = Request::new().op_deladdr_do(&header);
+                request.encode().push_local(address);
+                return Ok(netlink.request(&request)?.recv_ack()?);
+            }
+        };
+
+        let lifetime =
+            IfaCacheinfo { ifa_prefered: LIFETIME_S, ifa_valid: LIFETIME_S, ..Default::default() };
+        let mut request = request.op_newaddr_do(&header);
+        request.encode().push_local(address).push_cacheinfo(lifetime);
+        Ok(netlink.request(&request)?.recv_ack()?)
+    })
 }
 
-fn check_output(output: io::Result<Output>) -> Result<(), CommandError> {
-    let output = output?;
-    if output.status.success() {
-        return Ok(());
-    }
-    Err(CommandError::Failed { stderr: String::from_utf8_lossy(&output.stderr).trim().to_owned() })
+#[cfg(not(target_os = "linux"))]
+fn change(_: Change, _: Subnet, _: &str) -> io::Result<()> {
+    Err(io::Error::other("a real address needs Linux"))
 }
 
 #[cfg(test)]
@@ -185,12 +198,5 @@ mod tests {
         let remedy_for = |address: &str| remedy(address.parse().expect("an address"));
         assert!(remedy_for("10.0.0.1").ends_with("or choose an address of 127.0.0.0/8"));
         assert!(remedy_for("fd00::1").ends_with("or choose ::1"));
-    }
-
-    #[test]
-    fn command_error_output_is_returned() {
-        let refused = Command::new("sh").args(["-c", "echo not permitted >&2; exit 2"]).output();
-        assert_eq!(check_output(refused).expect_err("refused").to_string(), "not permitted");
-        assert!(check_output(Command::new("/no/such/command").output()).is_err());
     }
 }

@@ -79,6 +79,11 @@ impl ManagedAddress {
             record.interface = Some(lease.interface().to_owned());
             managed.claim.write(&record)?;
             machine_entry::refresh_network()?;
+        } else if !interface.is_empty()
+            && !address.is_loopback()
+            && !interface::has(address, &interface::choose_interface(subnet, interface)?)?
+        {
+            return Err(in_use_failure(address, "another interface of this computer has it"));
         }
 
         store_if_changed(cx, mapped_property, record.mapped_address.unwrap_or_default())?;
@@ -105,7 +110,8 @@ impl ManagedAddress {
             ));
         }
 
-        if !has_address(self.effective)? {
+        let is_on_interface = self.lease.as_ref().map_or(Ok(true), AddressLease::is_intact)?;
+        if !is_on_interface || !has_address(self.effective)? {
             return Err(Error::new(
                 win32::ERROR_NETWORK_NOT_AVAILABLE,
                 format!(

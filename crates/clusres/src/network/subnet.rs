@@ -6,6 +6,7 @@ use std::net::{IpAddr, Ipv4Addr};
 use resapi::codes::{events, win32};
 use resapi::{Error, Result};
 use wolfden_api::built_in_values;
+use wolfden_os::network::LocalAddress;
 
 /// An address and its network.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -89,28 +90,11 @@ fn parse_address(text: &str) -> Result<Ipv4Addr> {
     built_in_values::ipv4_address(text).map_err(|advice| invalid_address(text, advice))
 }
 
-/// Parses the output of `ip -o addr show` into interface name, address and prefix length. A line
-/// looks like `2: eth0    inet 10.0.0.7/24 brd ...`.
-fn parse_interfaces(listing: &str) -> impl Iterator<Item = (&str, IpAddr, u32)> {
-    listing.lines().filter_map(|line| {
-        let mut fields = line.split_whitespace();
-        let interface = fields.nth(1)?;
-        let local = fields.skip_while(|field| !matches!(*field, "inet" | "inet6")).nth(1)?;
-        let (local, length) = local.split_once('/')?;
-        Some((interface, local.parse().ok()?, length.parse().ok()?))
-    })
-}
-
 /// The interface whose own address is in the network of `wanted`.
-pub(crate) fn interface_for(wanted: Subnet, listing: &str) -> Option<String> {
+pub(crate) fn interface_for(wanted: Subnet, addresses: &[LocalAddress]) -> Option<String> {
     let is_in_subnet =
-        |(_, local, _): &(&str, IpAddr, u32)| wanted.contains(*local) && !local.is_loopback();
-    parse_interfaces(listing).find(is_in_subnet).map(|(interface, ..)| interface.to_owned())
-}
-
-/// The prefix length with which `address` appears in the output of `ip -o addr show`.
-pub(crate) fn prefix_length_in(listing: &str, address: IpAddr) -> Option<u32> {
-    parse_interfaces(listing).find(|(_, local, _)| *local == address).map(|(_, _, length)| length)
+        |own: &&LocalAddress| wanted.contains(own.address) && !own.address.is_loopback();
+    addresses.iter().find(is_in_subnet).map(|own| own.interface.clone())
 }
 
 #[cfg(test)]
@@ -161,10 +145,17 @@ mod tests {
 
     #[test]
     fn interface_is_found_by_subnet() {
-        let listing = "1: lo    inet 127.0.0.1/8 scope host lo\\       valid_lft forever\n\
-            2: eth0    inet 10.0.0.7/24 brd 10.0.0.255 scope global eth0\\ valid\n\
-            3: eth1    inet 192.168.7.1/16 brd 192.168.255.255 scope global eth1\n nonsense\n\
-            3: eth1    inet6 fd00:7::1/64 scope global nodad \n";
+        let listing = &[
+            ("lo", "127.0.0.1", 8),
+            ("eth0", "10.0.0.7", 24),
+            ("eth1", "192.168.7.1", 16),
+            ("eth1", "fd00:7::1", 64),
+        ]
+        .map(|(interface, address, prefix)| LocalAddress {
+            interface: interface.to_owned(),
+            address: address.parse().expect(address),
+            prefix,
+        });
         let check = |address: &str, mask: &str, expected: Option<&str>| {
             let wanted = Subnet::parse(address, mask).expect(address);
             assert_eq!(interface_for(wanted, listing).as_deref(), expected, "{address}");
