@@ -17,6 +17,8 @@ use crate::mutex::lock;
 use crate::platform;
 use crate::watchdog::CallInfo;
 
+const FILE_PREFIX: &str = "calls-";
+
 /// Size of a slot. Longer contents are truncated.
 const SLOT_BYTES: usize = 512;
 
@@ -39,7 +41,7 @@ pub struct InterruptedCall {
 /// The call record file of the monitor with this process id.
 #[must_use]
 pub fn path(run_dir: &Path, process_id: u32) -> PathBuf {
-    run_dir.join(format!("calls-{process_id}"))
+    run_dir.join(format!("{FILE_PREFIX}{process_id}"))
 }
 
 /// Reads an exited monitor's interrupted calls and removes its file. Empty if there is no file.
@@ -50,6 +52,20 @@ pub fn take(run_dir: &Path, process_id: u32) -> Vec<InterruptedCall> {
     // The file may not exist.
     let _ = std::fs::remove_file(&path);
     bytes.chunks(SLOT_BYTES).take(MAX_SLOTS).filter_map(parse_slot).collect()
+}
+
+/// Removes the files of the monitors that have ended with an earlier Cluster service, which nobody
+/// will read.
+#[cfg(unix)]
+pub fn remove_orphans(run_dir: &Path) {
+    let monitor_of =
+        |path: &Path| path.file_name()?.to_str()?.strip_prefix(FILE_PREFIX)?.parse().ok();
+    for path in std::fs::read_dir(run_dir).into_iter().flatten().flatten().map(|file| file.path()) {
+        if monitor_of(&path).is_some_and(|monitor| !wolfden_os::process_info::is_running(monitor)) {
+            // The next service tries again.
+            let _ = std::fs::remove_file(path);
+        }
+    }
 }
 
 fn parse_slot(slot: &[u8]) -> Option<InterruptedCall> {
@@ -144,6 +160,18 @@ fn write_at(file: &File, bytes: &[u8], at: u64) -> std::io::Result<()> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[cfg(unix)]
+    #[test]
+    fn only_the_files_of_monitors_that_have_ended_are_removed() {
+        let run_dir = tempfile::tempdir().expect("temp dir");
+        let mut ended = std::process::Command::new("true").spawn().expect("it starts");
+        ended.wait().expect("it ends");
+        let files = [ended.id(), std::process::id()].map(|id| path(run_dir.path(), id));
+        files.iter().for_each(|file| std::fs::write(file, "").expect("written"));
+        remove_orphans(run_dir.path());
+        assert_eq!(files.map(|file| file.exists()), [false, true]);
+    }
 
     fn call_info_for(call: EntryPointKind, resource: Option<u128>) -> CallInfo {
         CallInfo {

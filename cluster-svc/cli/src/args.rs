@@ -456,7 +456,8 @@ pub enum Registry {
         /// The key path, or "" for the root
         #[arg(default_value = "")]
         path: String,
-        /// The output file [default: standard output]
+        /// The output file, in the UTF-16 that regedit and `reg import` need. Standard output, the
+        /// default, is UTF-8
         #[arg(long, short, value_name = "FILE")]
         output: Option<PathBuf>,
         /// Read from a stopped node's folder instead of a running cluster

@@ -188,6 +188,7 @@ impl Monitors {
         state_changed: watch::Receiver<u64>,
     ) -> io::Result<Monitors> {
         let watchdog = Watchdog::start(&config)?;
+        resmon::call_record::remove_orphans(&config.run_dir);
         session::listen_for_start_requests(&config.run_dir, wine_inbox.clone(), &config.log);
         let wine = WineHosting::new(config.executable.clone(), config.wine_prefix.clone());
         let services = ServiceMonitorSelector::new(config.shared_dir.clone());

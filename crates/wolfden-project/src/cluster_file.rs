@@ -381,18 +381,31 @@ pub fn is_windows_file(path: &Path) -> bool {
     File::open(path).and_then(|mut file| file.read_exact(&mut start)).is_ok() && start == *b"MZ"
 }
 
-/// Joins a path to the file's `folder`. Like Cargo, this honours CARGO_TARGET_DIR for a package's
-/// `target` folder.
+/// Joins a path to the file's `folder`. A package's `target` folder stands for the one in which Cargo
+/// builds it.
 fn resolve(folder: &Path, text: &str) -> PathBuf {
     let mut path = folder.join(text);
-    if let Some(target) = std::env::var_os("CARGO_TARGET_DIR")
-        && let Ok(rest) = path.strip_prefix(folder.join("target"))
+    if let Ok(rest) = path.strip_prefix(folder.join("target"))
         && folder.join("Cargo.toml").exists()
     {
-        path = folder.join(target).join(rest);
+        if let Some(target) = std::env::var_os("CARGO_TARGET_DIR") {
+            path = folder.join(target).join(rest);
+        } else if let Some(built) = cargo_target_folder(folder).map(|target| target.join(rest))
+            && (built.exists() || !path.exists())
+        {
+            path = built;
+        }
     }
     // Collecting the components drops each `.`.
     path.components().collect()
+}
+
+/// Where Cargo builds the package in `folder`; `None` without Cargo.
+fn cargo_target_folder(folder: &Path) -> Option<PathBuf> {
+    let mut cargo = std::process::Command::new("cargo");
+    cargo.args(["metadata", "--no-deps", "--offline", "--format-version", "1"]).current_dir(folder);
+    let metadata: serde_json::Value = serde_json::from_slice(&cargo.output().ok()?.stdout).ok()?;
+    Some(metadata["target_directory"].as_str()?.into())
 }
 
 fn uses_library_folder(resource: &Resource) -> bool {

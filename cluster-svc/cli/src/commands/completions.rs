@@ -38,7 +38,12 @@ _cluster_names() {
     if (( $#names )); then compadd -a names; else _cluster "$@"; fi
 }
 compdef _cluster_names cluster
+# zsh loads this file for the first Tab, which it has to answer too.
+if [[ "$funcstack[1]" == _cluster ]]; then _cluster_names "$@"; fi
 "#;
+
+/// clap ends its script for zsh with a statement that answers the first Tab without the names.
+const ZSH_ENDING: &str = r#"if [ "$funcstack[1]" = "_cluster" ]"#;
 
 const FISH: &str = r#"
 complete -c cluster -a '(cluster complete -- (commandline -opc)[2..] 2>/dev/null)'
@@ -54,7 +59,8 @@ pub(crate) fn script(shell: Shell) -> String {
         Shell::Fish => FISH,
         _ => "",
     };
-    String::from_utf8_lossy(&script).into_owned() + names
+    let script = String::from_utf8_lossy(&script);
+    script.rsplit_once(ZSH_ENDING).map_or(&*script, |(before, _)| before).to_owned() + names
 }
 
 /// Prints the object names that can follow `args`, one per line.

@@ -45,9 +45,9 @@ pub enum WineError {
     Remove { path: PathBuf, error: io::Error },
     #[error(
         "`wineboot --init` of {loader} made no prefix in {prefix} ({status}); try it by hand with \
-         WINEPREFIX set to an empty directory"
+         WINEPREFIX set to an empty directory. Wine said: {message}"
     )]
-    Boot { loader: PathBuf, prefix: PathBuf, status: ExitStatus },
+    Boot { loader: PathBuf, prefix: PathBuf, status: ExitStatus, message: String },
     /// One of our replacements for files that older versions of Wine lack could not be copied.
     #[error("{path}: {error}; build it with `cargo xtask windows`")]
     CompatFile { path: PathBuf, error: io::Error },

@@ -256,13 +256,11 @@ fn wine_version(loader: &Path) -> Result<String, WineError> {
 
 /// Lets Wine create a prefix, and waits until all of its processes have exited.
 fn run_wineboot(prefix: &Path, installation: &Installation) -> Result<(), WineError> {
-    let status = set_wine_env(&mut installation.loader_command(), prefix)
+    let output = set_wine_env(&mut installation.loader_command(), prefix)
         .args(["wineboot", "--init"])
         .stdin(Stdio::null())
-        .stdout(Stdio::null())
-        .stderr(Stdio::null())
-        .status();
-    let status = status.map_err(|error| WineError::spawn(&installation.loader, error))?;
+        .output();
+    let output = output.map_err(|error| WineError::spawn(&installation.loader, error))?;
 
     let server = wineserver_path(&installation.loader);
     let waited = set_wine_env(&mut Command::new(&server), prefix).arg("-w").status();
@@ -271,7 +269,8 @@ fn run_wineboot(prefix: &Path, installation: &Installation) -> Result<(), WineEr
         return Err(WineError::Boot {
             loader: installation.loader.clone(),
             prefix: prefix.to_owned(),
-            status,
+            status: output.status,
+            message: String::from_utf8_lossy(&output.stderr).trim().to_owned(),
         });
     }
     Ok(())
@@ -292,6 +291,8 @@ pub(crate) fn wineserver_path(loader: &Path) -> PathBuf {
 pub(crate) fn set_wine_env<'a>(command: &'a mut Command, prefix: &Path) -> &'a mut Command {
     command
         .env("WINEPREFIX", prefix)
+        // The user's choice is meant for prefixes of their own.
+        .env_remove("WINEARCH")
         .env("WINEDEBUG", "-all")
         .env(
             "WINEDLLOVERRIDES",

@@ -178,6 +178,9 @@ public sealed class Connection
     readonly ConcurrentDictionary<string, CachedResponse> lists = new();
     HttpClient http;
 
+    // On macOS, .NET speaks TLS 1.3 only through Apple's Network framework.
+    static Connection() => AppContext.SetSwitch("System.Net.Security.UseNetworkFramework", true);
+
     /// Counts the changes that this process has requested. Responses read before the last change
     /// are out of date.
     internal static int Changes;
