@@ -19,7 +19,7 @@ jobs:
       image: rust:1.100-bookworm
       options: --privileged --init
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - uses: ./.github/actions/tools
       - name: The tag is the version, and the changelog has its section
         run: |
@@ -31,7 +31,7 @@ jobs:
           test -s target/dist/notes.md
       - run: apt-get update -qq && apt-get install -qq --no-install-recommends mmdebstrap
       - run: ./test.sh --full dist publish clone
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: notes
           path: target/dist/notes.md
@@ -43,7 +43,7 @@ jobs:
       contents: write
       packages: write
     steps:
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with:
           merge-multiple: true
       - name: Publish the image

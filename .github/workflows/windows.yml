@@ -3,6 +3,10 @@
 name: Compare with Windows
 on:
   workflow_dispatch:
+    inputs:
+      runner:
+        description: The label of a disposable Windows Server runner
+        default: windows-2022
 permissions:
   contents: read
 jobs:
@@ -13,7 +17,7 @@ jobs:
       image: rust:1.100-bookworm
       options: --init
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - uses: ./.github/actions/tools
       - uses: Swatinem/rust-cache@v2
       - name: Install Wine, MinGW and PowerShell
@@ -31,7 +35,7 @@ jobs:
           compile -o dlls/probe-ex.dll -DSTARTUP_EX
           cluster restype new Sample --dir "$RUNNER_TEMP"
           cp "$(cluster dll build "$RUNNER_TEMP/sample")" dlls/rust.dll
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: dlls
           path: dlls
@@ -39,7 +43,7 @@ jobs:
         run: |
           export PATH="$PATH:/opt/powershell/bin" XDG_STATE_HOME=/tmp/state
           cluster pwsh tests/windows-comparison/Record.ps1 -Dlls dlls -RustType Sample -Destination wolfden
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         if: always()
         with:
           name: wolfden
@@ -47,15 +51,15 @@ jobs:
 
   windows:
     needs: wolfden
-    runs-on: windows-2022
+    runs-on: ${{ inputs.runner }}
     # Each experiment in which Windows differs may wait three minutes.
     timeout-minutes: 90
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/download-artifact@v4
+      - uses: actions/checkout@v7
+      - uses: actions/download-artifact@v8
       - run: tests/windows-comparison/Record.ps1 -Dlls dlls -RustType Sample -Destination windows
         shell: powershell
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         if: always()
         with:
           name: windows

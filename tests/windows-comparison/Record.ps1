@@ -170,7 +170,11 @@ Assert-NotClustered
 
 $Dlls = Convert-Path -Path $Dlls
 $Destination = (New-Item -Path $Destination -ItemType Directory -Force).FullName
-$null = Install-WindowsFeature -Name Failover-Clustering -IncludeManagementTools
+$installation = Install-WindowsFeature -Name Failover-Clustering -IncludeManagementTools
+if ($installation.RestartNeeded -eq 'Yes') {
+    throw ('This computer must restart before it can form a cluster, which a hosted runner cannot do. ' +
+        'Use a self-hosted runner on which Failover Clustering is already installed.')
+}
 Import-Module -Name FailoverClusters
 $null = New-Cluster -Name Comparison -Node $env:COMPUTERNAME -NoStorage -AdministrativeAccessPoint None -Force
 $results = @()
