@@ -275,7 +275,11 @@ fn storage_cut_is_one_incident_and_is_compared_with_its_forecast() {
     let of_ledger = history.incidents.iter().filter(|i| i.roles.iter().any(|r| r == "Ledger"));
     let titles: Vec<&str> = of_ledger.map(|incident| incident.title.as_str()).collect();
     let cut = format!("{owner} was cut off from the storage");
-    assert_eq!(titles, [cut], "{}", cli(&["events", "--why"]));
+    assert!(
+        matches!(titles[..], [only] if only.starts_with(&cut)),
+        "{}",
+        cli(&["events", "--why"])
+    );
     let [fault] = history.faults_in_force() else { panic!("{:?}", history.faults) };
     assert_eq!(fault.undo_line(), format!("cluster lab restore storage of {owner}"));
 
