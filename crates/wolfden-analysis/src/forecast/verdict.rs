@@ -82,7 +82,13 @@ impl Cause {
     /// Whether this cause is the action at `from`, which either began the incident or joined it.
     fn matches(&self, incident: &Incident, from: u64, join_ms: u64) -> bool {
         match from == incident.from {
-            true => self.kind == incident.kind && self.title == incident.title,
+            true => {
+                // A title also names what has failed at once, and only a lab kills the users of a disk.
+                let is_same_cut = self.kind == IncidentKind::Cut
+                    && !self.actions.is_empty()
+                    && self.actions == actions(incident, from, join_ms);
+                self.kind == incident.kind && (self.title == incident.title || is_same_cut)
+            }
             false => {
                 self.kind != IncidentKind::Moved && self.actions == actions(incident, from, join_ms)
             }
