@@ -918,6 +918,13 @@ impl Engine {
     /// commits the entry behind it. It is repeated with the heartbeats, because a message may be lost.
     fn publish_vote_decision(&mut self) {
         let Some(decision) = self.own_decision else { return };
+        // The decision rests on the leader's voters and on this node's state. If the witness leads,
+        // these may be at different points of the log.
+        if self.replicas().leading().is_none_or(|leading| leading.applied() != self.state().applied)
+        {
+            return;
+        }
+
         let local = self.cx.node();
         let published = PublishedDecision { index: self.state().applied, decision };
         let is_broadcast = self.out.is_broadcast_due();

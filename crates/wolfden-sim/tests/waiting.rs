@@ -320,3 +320,15 @@ fn start_of_a_node_awaits_a_moving_role_only_if_that_will_fail_back() {
         cluster node start n1 --wait; expect Web Online on n1";
     check(&setup, failback, None);
 }
+
+/// The witness leads at the end, and applies the last change before any node does.
+#[test]
+fn switch_to_disk_only_waits_for_the_last_vote_to_go() {
+    for node in ["n1", "n2", "n3"] {
+        let lines = format!(
+            "store of {node} takes 40ms; cluster quorum set --disk-only W --wait; \
+             expect votes witness; at 5s"
+        );
+        check("nodes 3\ndisk W", &lines, None);
+    }
+}
