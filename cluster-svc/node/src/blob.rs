@@ -90,8 +90,10 @@ fn advice_for_denial(code: &str) -> &'static str {
         "KeyBasedAuthenticationNotPermitted" => {
             "allow access by key (Shared Key) in the configuration of the storage account"
         }
+        // Azurite gives this code for a wrong key.
         "AuthorizationFailure" => {
-            "check that the firewall of the storage account admits every node"
+            "the server refuses this node or its access key; check the key, and that the firewall \
+             of the storage account admits every node"
         }
         "AccountIsDisabled" => "enable the storage account, or choose another",
         _ => {
